@@ -3,13 +3,13 @@ import process from 'node:process';
 import { StackError, toProblem } from './base/errors.ts';
 import { isUtf8 } from './base/locale.ts';
 import { holdYoungGeneration } from './base/young-generation.ts';
-import type { CommandMeans } from './commands/command-means.ts';
-import { defaultFlags, type Flags, refuseReadOnly } from './commands/flags.ts';
-import { interruption } from './commands/interruption.ts';
-import type { Watching } from './commands/open-monitor.ts';
-import { anythingLeft } from './drills/journal/left-behind.ts';
+import type { CommandDependencies } from './commands/command-means.ts';
+import { defaultFlags, type Flags, projectOf, refuseReadOnly, supportsColor } from './commands/flags.ts';
+import { createInterruptSignal } from './commands/interruption.ts';
+import type { OpenMonitorOptions } from './commands/open-monitor.ts';
+import { hasJournalLeftovers } from './drills/journal/left-behind.ts';
 import type { Monitor } from './monitor/types.ts';
-import type { JournalEntry, Watch } from './systems/kit/drills/types.ts';
+import type { DrillMonitor, JournalEntry } from './systems/kit/drills/types.ts';
 
 /** 64 and 69 are EX_USAGE and EX_UNAVAILABLE from sysexits.h; 130 is the shell's code for SIGINT. */
 const exit = { done: 0, failed: 1, usage: 64, noEngine: 69, interrupted: 130 } as const;
@@ -17,30 +17,31 @@ const env = process.env;
 /** The command line that starts another instance of this program. */
 const program = [process.execPath, process.argv[1] ?? ''];
 /** Probe timeout for one-off reports, generous enough for a busy machine. */
-const patientMs = 2_000;
+const reportTimeoutMs = 2_000;
 const say = (line: string): void => void process.stderr.write(`paws-top: ${line}\n`);
-const screenful = process.stdin.isTTY === true && process.stdout.isTTY === true;
+const isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true;
 
 /** Dispatches to a command or the terminal UI. Heavy modules are imported lazily. */
 async function main(argv: readonly string[]): Promise<number> {
   if (argv[0] === 'completion' && argv[1] === '--') {
-    const { lookupIn, offer } = await import('./commands/completion.ts');
-    await write(process.stdout, await offer(argv.slice(2), lookupIn(env)));
+    const { createCompletionLookup, completeArguments } = await import('./commands/completion.ts');
+    await write(process.stdout, await completeArguments(argv.slice(2), createCompletionLookup(env)));
     return exit.done;
   }
-  const said = argv.length === 0 ? bare() : (await import('./commands/arguments.ts')).parseArguments(argv, version);
-  if ('text' in said) {
-    await write(process.stdout, `${said.text}\n`);
+  const parsed =
+    argv.length === 0 ? defaultArguments() : (await import('./commands/arguments.ts')).parseArguments(argv, version);
+  if ('text' in parsed) {
+    await write(process.stdout, `${parsed.text}\n`);
     return exit.done;
   }
-  const { command, words } = said;
-  if ((said.flags.sslmode ?? said.flags.sslrootcert) !== undefined)
-    await (await import('./commands/ssl-flags.ts')).applySslFlags(said.flags, env);
+  const { command, words } = parsed;
+  if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
+    await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
-  const flags = await (await import('./commands/hosts.ts')).withHosts(said.flags, command, env, loadScreen);
-  const left = command === 'heal' ? [] : await leftBehind(flags, command !== null || !screenful);
-  if (command === null) return screenful ? screen(flags, left) : report(flags, []);
-  const runs: Readonly<Record<string, (flags: Flags, words: readonly string[]) => Promise<number>>> = {
+  const flags = await (await import('./commands/hosts.ts')).withHosts(parsed.flags, command, env, loadScreen);
+  const left = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
+  if (command === null) return isInteractive ? screen(flags, left) : report(flags, []);
+  const handlers: Readonly<Record<string, (flags: Flags, words: readonly string[]) => Promise<number>>> = {
     up,
     down,
     profile,
@@ -58,23 +59,31 @@ async function main(argv: readonly string[]): Promise<number> {
     restore,
     keys,
   };
-  const run = runs[command];
+  const run = handlers[command];
   if (run === undefined) throw new StackError('usage', `"${command}" is not wired`);
   return run(flags, words);
 }
 
-function bare(): { command: null; words: readonly string[]; flags: Flags } {
+function defaultArguments(): { command: null; words: readonly string[]; flags: Flags } {
   return { command: null, words: [], flags: defaultFlags };
 }
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
 async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<number> {
-  const [{ runScreen }, { screenMeans }, monitor] = await Promise.all([
+  const [{ runScreen }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/screen-means.ts'),
-    watching(flags, { whole: true, keepsPast: true }),
+    loadMonitor(flags, { whole: true, keepsPast: true }),
   ]);
-  const given = await screenMeans({ flags, env, program, version: version(), monitor, left, openWatch: drillWatch });
+  const given = await createScreenDependencies({
+    flags,
+    env,
+    program,
+    version: version(),
+    monitor,
+    left,
+    openWatch: openDrillWatch,
+  });
   const onFirstFrame = (): void => {
     holdYoungGeneration();
     monitor.start();
@@ -88,7 +97,7 @@ async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<numb
 /** Replays a recording in the terminal UI; without a terminal or with `--json`, prints one report instead. */
 async function replay(flags: Flags, [name]: readonly string[]): Promise<number> {
   if (name === undefined) throw new StackError('usage', 'replay takes a FILE that `paws-top record` wrote, or "demo"');
-  if (flags.json || !screenful) return report({ ...flags, from: name }, []);
+  if (flags.json || !isInteractive) return report({ ...flags, from: name }, []);
   const [{ runScreen }, { openReplay }, { systemClock }] = await Promise.all([
     import('./ui/run.tsx'),
     import('./commands/recording/replay.ts'),
@@ -102,26 +111,26 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
 }
 
 async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
-  const monitor = await watching({ ...flags, project: projectOf(flags) }, { ignoresJournal: true });
+  const monitor = await loadMonitor({ ...flags, project: projectOf(flags, env) }, { ignoresJournal: true });
   const { up } = await (flags.swarm ? import('./commands/swarm/up.ts') : import('./commands/stack/up.ts'));
   return up({
-    ...changing(flags),
+    ...mutatingCommandOptions(flags),
     profile: profile ?? null,
     install: flags.install,
     observe: flags.observe,
-    openMeans: movingMeans(flags),
+    openMeans: switchoverDependencies(flags),
     ready: async () => {
-      const { readiness } = await import('./commands/stack/up-wait.ts');
-      return readiness(monitor);
+      const { checkReadiness } = await import('./commands/stack/up-wait.ts');
+      return checkReadiness(monitor);
     },
   })
-    .catch((error: unknown) => withoutEngine(error, flags))
+    .catch((error: unknown) => offerDemoWithoutEngine(error, flags))
     .finally(() => monitor.stop());
 }
 
 /** If no container engine is available, prints the error and offers to replay the demo recording. */
-async function withoutEngine(error: unknown, flags: Flags): Promise<number> {
-  if (!screenful || toProblem(error).kind !== 'no-engine') throw error;
+async function offerDemoWithoutEngine(error: unknown, flags: Flags): Promise<number> {
+  if (!isInteractive || toProblem(error).kind !== 'no-engine') throw error;
   const code = await fail(error);
   const { wantsDemo } = await import('./commands/recording/offer-demo.ts');
   if (await wantsDemo(process.stdin, process.stderr)) await replay(flags, ['demo']);
@@ -130,22 +139,22 @@ async function withoutEngine(error: unknown, flags: Flags): Promise<number> {
 
 async function down(flags: Flags): Promise<number> {
   const { down } = await (flags.swarm ? import('./commands/swarm/down.ts') : import('./commands/stack/down.ts'));
-  return down({ ...changing(flags), volumes: flags.volumes, openMeans: movingMeans(flags) });
+  return down({ ...mutatingCommandOptions(flags), volumes: flags.volumes, openMeans: switchoverDependencies(flags) });
 }
 
 /** Returns a function that opens the dependencies for a switchover; it is called only if a leader has to move. */
-function movingMeans(flags: Flags) {
+function switchoverDependencies(flags: Flags) {
   return async (project: string) => {
-    const { openActionMeans } = await import('./commands/action-means.ts');
-    const openWatch = () => drillWatch({ ...flags, project });
+    const { openActionDependencies } = await import('./commands/action-means.ts');
+    const openWatch = () => openDrillWatch({ ...flags, project });
     const { host = null, composeFile = null, cluster = null } = flags;
-    return openActionMeans({ host, env, project, cluster, composeFile, program, openWatch });
+    return openActionDependencies({ host, env, project, cluster, composeFile, program, openWatch });
   };
 }
 
 /** Wraps a lazily loaded command and passes it the shared command dependencies. */
-const withMeans =
-  (load: () => Promise<(means: CommandMeans) => Promise<number>>) =>
+const withCommandDependencies =
+  (load: () => Promise<(means: CommandDependencies) => Promise<number>>) =>
   async (flags: Flags, words: readonly string[]): Promise<number> => {
     const command = await load();
     return command({
@@ -154,45 +163,45 @@ const withMeans =
       env,
       program,
       version,
-      openMonitor: (whole) => watching(flags, whole ? { whole } : { deadlineMs: patientMs }),
-      openWatch: (project) => drillWatch({ ...flags, project: project ?? flags.project }),
+      openMonitor: (whole) => loadMonitor(flags, whole ? { whole } : { deadlineMs: reportTimeoutMs }),
+      openWatch: (project) => openDrillWatch({ ...flags, project: project ?? flags.project }),
       stdout: {
-        color: colored(process.stdout, flags),
+        color: supportsColor(process.stdout, flags, env),
         width: process.stdout.columns ?? 100,
         ascii: !isUtf8(env, process.platform),
         write: (text) => write(process.stdout, text),
         stream: process.stdout,
       },
       stderr: process.stderr,
-      color: colored(process.stderr, flags),
-      interrupted: () => changing(flags).signal,
-      ended: interruption,
+      color: supportsColor(process.stderr, flags, env),
+      interrupted: () => mutatingCommandOptions(flags).signal,
+      ended: createInterruptSignal,
     });
   };
-const report = withMeans(async () => (await import('./commands/status/status-command.ts')).statusCommand);
-const drill = withMeans(async () => (await import('./commands/drill/drill-command.ts')).drillCommand);
-const profile = withMeans(async () => (await import('./commands/stack/profile.ts')).profile);
-const init = withMeans(async () => (await import('./commands/stack/init.ts')).init);
-const doctor = withMeans(async () => (await import('./commands/doctor/doctor.ts')).doctor);
-const events = withMeans(async () => (await import('./commands/events/events.ts')).events);
-const record = withMeans(async () => (await import('./commands/recording/record.ts')).record);
-const metrics = withMeans(async () => (await import('./commands/metrics/metrics.ts')).metrics);
-const backup = withMeans(async () => (await import('./commands/stack/backup.ts')).backup);
-const restore = withMeans(async () => (await import('./commands/stack/restore.ts')).restore);
+const report = withCommandDependencies(async () => (await import('./commands/status/status-command.ts')).statusCommand);
+const drill = withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand);
+const profile = withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profile);
+const init = withCommandDependencies(async () => (await import('./commands/stack/init.ts')).init);
+const doctor = withCommandDependencies(async () => (await import('./commands/doctor/doctor.ts')).doctor);
+const events = withCommandDependencies(async () => (await import('./commands/events/events.ts')).events);
+const record = withCommandDependencies(async () => (await import('./commands/recording/record.ts')).record);
+const metrics = withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metrics);
+const backup = withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backup);
+const restore = withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restore);
 
 /** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
-async function drillWatch(flags: Flags): Promise<Watch> {
+async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
   const { watchOf } = await import('./commands/drill/ground.ts');
   return watchOf(
-    await watching({ ...flags, interval: Math.min(flags.interval, 500) }, { deadlineMs: 900, ignoresJournal: true }),
+    await loadMonitor({ ...flags, interval: Math.min(flags.interval, 500) }, { deadlineMs: 900, ignoresJournal: true }),
   );
 }
 
 async function heal(flags: Flags): Promise<number> {
-  const means = async () => (await import('./commands/stack/healing.ts')).healingMeans(env);
+  const means = async () => (await import('./commands/stack/healing.ts')).createHealDependencies(env);
   if (flags.deadMan !== undefined) {
-    const { deadMan } = await import('./drills/journal/dead-man.ts');
-    await deadMan({ ...JSON.parse(flags.deadMan), env, means });
+    const { runWatchdog } = await import('./drills/journal/dead-man.ts');
+    await runWatchdog({ ...JSON.parse(flags.deadMan), env, means });
     return exit.done;
   }
   refuseReadOnly(flags);
@@ -206,10 +215,10 @@ async function heal(flags: Flags): Promise<number> {
   });
 }
 
-async function leftBehind(flags: Flags, headless: boolean): Promise<readonly JournalEntry[]> {
-  if (!anythingLeft(env)) return [];
-  const { leftAtStart } = await import('./commands/drill/left-at-start.ts');
-  return leftAtStart(flags, env, headless, (line) => void process.stderr.write(`${line}\n`));
+async function findLeftoverFaults(flags: Flags, headless: boolean): Promise<readonly JournalEntry[]> {
+  if (!hasJournalLeftovers(env)) return [];
+  const { healLeftoverFaults } = await import('./commands/drill/left-at-start.ts');
+  return healLeftoverFaults(flags, env, headless, (line) => void process.stderr.write(`${line}\n`));
 }
 
 async function logs(flags: Flags, words: readonly string[]): Promise<number> {
@@ -218,16 +227,16 @@ async function logs(flags: Flags, words: readonly string[]): Promise<number> {
     services: words,
     connect: async () => (await import('./engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
     stdout: process.stdout,
-    color: colored(process.stdout, flags),
+    color: supportsColor(process.stdout, flags, env),
     say,
-    interrupted: interruption(),
+    interrupted: createInterruptSignal(),
   };
   if (flags.archive !== undefined) return (await import('./commands/logs/logs-archive.ts')).archiveLogs(means);
   return (await import('./commands/logs/logs.ts')).logs(means);
 }
 
 /** Returns the shared options of commands that change the stack. Throws with `--read-only`. */
-function changing(flags: Flags) {
+function mutatingCommandOptions(flags: Flags) {
   refuseReadOnly(flags);
   return {
     project: flags.project ?? null,
@@ -235,14 +244,9 @@ function changing(flags: Flags) {
     host: flags.host ?? null,
     env,
     stderr: process.stderr,
-    color: colored(process.stderr, flags),
-    signal: interruption(),
+    color: supportsColor(process.stderr, flags, env),
+    signal: createInterruptSignal(),
   };
-}
-
-/** Returns the project name for `up`; undefined if only Compose can determine it. */
-function projectOf(flags: Flags): string | undefined {
-  return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
 }
 
 async function keys(flags: Flags): Promise<number> {
@@ -252,13 +256,8 @@ async function keys(flags: Flags): Promise<number> {
 }
 
 /** Lazily imports and opens a monitor. */
-async function watching(flags: Flags, how: Watching = {}): Promise<Monitor> {
-  return (await import('./commands/open-monitor.ts')).openMonitor({ flags, env, ...how });
-}
-
-function colored(stream: NodeJS.WriteStream, flags: Flags): boolean {
-  if (!flags.color || env.NO_COLOR || env.TERM === 'dumb') return false;
-  return stream.isTTY === true || (env.FORCE_COLOR !== undefined && env.FORCE_COLOR !== '0');
+async function loadMonitor(flags: Flags, monitorOptions: OpenMonitorOptions = {}): Promise<Monitor> {
+  return (await import('./commands/open-monitor.ts')).openMonitor({ flags, env, ...monitorOptions });
 }
 
 function version(): string {

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 const source = join(import.meta.dirname, '..', 'source');
 
 /** The layers: a folder may import values only from folders listed before it, and types from anywhere. */
-const flow = [
+const layers = [
   'base',
   'text',
   'engine',
@@ -26,9 +26,9 @@ const flow = [
 ];
 
 /** Matches paths that are specific to one system. `find` and `kit` are shared. */
-const ofOneSystem = /^systems\/(?!find\/|kit\/)[^/]+\//;
+const systemSpecificPath = /^systems\/(?!find\/|kit\/)[^/]+\//;
 /** How often code outside systems/ still refers to a specific system. These counts may only go down. */
-const strangers = { imports: 0, names: 1 };
+const allowedSystemReferences = { imports: 0, names: 1 };
 
 const uiOnly = /^(ink|react)(\/|$)/;
 
@@ -46,7 +46,7 @@ function importsOf(file: string): { typeOnly: boolean; lazy: boolean; specifier:
 }
 
 /** Lists the files in source/ from which a file imports values. */
-const valuesOf = (file: string): string[] =>
+const valueImportsOf = (file: string): string[] =>
   importsOf(file)
     .filter(({ typeOnly, specifier }) => !typeOnly && specifier.startsWith('.'))
     .map(({ specifier }) => relative(source, normalize(join(source, dirname(file), specifier))));
@@ -57,22 +57,22 @@ test('a folder imports values only from lower layers', () => {
   const wrong = files
     .filter((file) => file.includes('/')) // cli.ts wires everything
     .flatMap((file) =>
-      valuesOf(file)
-        .filter((target) => flow.indexOf(top(target)) > flow.indexOf(top(file)))
+      valueImportsOf(file)
+        .filter((target) => layers.indexOf(top(target)) > layers.indexOf(top(file)))
         .map((target) => `${file} imports ${target}`),
     );
   expect(wrong.sort()).toEqual([]);
-  expect(files.filter((file) => file.includes('/') && !flow.includes(top(file)))).toEqual([]);
+  expect(files.filter((file) => file.includes('/') && !layers.includes(top(file)))).toEqual([]);
   expect(files.length).toBeGreaterThan(10);
 });
 
 test('references to specific systems outside systems/ do not increase', () => {
   const outside = files.filter((file) => top(file) !== 'systems');
-  const imports = outside.flatMap((file) => valuesOf(file).filter((target) => ofOneSystem.test(target)));
+  const imports = outside.flatMap((file) => valueImportsOf(file).filter((target) => systemSpecificPath.test(target)));
   const names = outside.flatMap((file) => [
     ...textOf(file).matchAll(/'(etcd|patroni|redis|sentinel|haproxy|pgbouncer)'/g),
   ]);
-  expect({ imports: imports.length, names: names.length }).toEqual(strangers);
+  expect({ imports: imports.length, names: names.length }).toEqual(allowedSystemReferences);
 });
 
 test('only ui imports ink and react, and only ui has .tsx files', () => {

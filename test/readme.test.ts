@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { catalogue } from '../source/drills/catalogue.ts';
+import { drillCatalogue } from '../source/drills/catalogue.ts';
 import { keysMarkdown } from '../source/keys/markdown.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
 
@@ -9,7 +9,7 @@ const root = join(import.meta.dirname, '..');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
 const drillsMarkdown = (): string =>
-  ['| drill | does |', '| --- | --- |', ...catalogue.map(({ id, does }) => `| \`${id}\` | ${does} |`)].join('\n');
+  ['| drill | does |', '| --- | --- |', ...drillCatalogue.map(({ id, does }) => `| \`${id}\` | ${does} |`)].join('\n');
 
 /** Checks the generated blocks between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run readme` updates them. */
 test.each([

@@ -10,11 +10,11 @@ import { tally } from './helpers/tally.ts';
 const retry = { count: 1, condition: /^not (within|on screen)|timed out|did not answer|no answer/i };
 const run = String(process.pid);
 const once = { run, thorough: false };
-const patient = { testTimeout: 120_000, hookTimeout: 600_000, retry, provide: once };
+const longTimeouts = { testTimeout: 120_000, hookTimeout: 600_000, retry, provide: once };
 
 /** Runs two projects concurrently, one file each. A third worker is kept ready to avoid waiting for its startup. */
 const together = (of: 'stack' | 'beside') => ({
-  ...patient,
+  ...longTimeouts,
   maxWorkers: 3,
   sequence: { groupOrder: 1 },
   setupFiles: [join(import.meta.dirname, 'helpers/setup-turn.ts')],
@@ -22,7 +22,7 @@ const together = (of: 'stack' | 'beside') => ({
 });
 
 /** Runs files sequentially, with nothing else in parallel. */
-const alone = { ...patient, fileParallelism: false };
+const alone = { ...longTimeouts, fileParallelism: false };
 
 /**
  * unit (`*.test.ts`): fast tests with fakes and fixtures. They need no engine and no build.
@@ -84,7 +84,7 @@ export default defineConfig({
         test: {
           name: 'long-apart',
           include: ['**/*.apart.ts'],
-          ...patient,
+          ...longTimeouts,
           maxWorkers: 2,
           sequence: { groupOrder: 5 },
         },

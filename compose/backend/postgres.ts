@@ -1,6 +1,6 @@
 import pg from 'pg';
 import { log } from './log.ts';
-import { type Address, nameOf, settings } from './settings.ts';
+import { type Address, formatAddress, settings } from './settings.ts';
 
 /**
  * Runs statements on the current PostgreSQL primary. It queries each host directly, which works with or without Patroni
@@ -13,7 +13,7 @@ const attempts = 3;
 const pauseMs = 300;
 
 /** SQLSTATE classes of errors in the statement (data, constraint, syntax): retrying on another server is useless. */
-const statementFault = /^(22|23|42)/;
+const statementErrorCodes = /^(22|23|42)/;
 
 interface Primary {
   host: string;
@@ -28,7 +28,7 @@ function optionsFor(address: Address): pg.ClientConfig {
   return { ...address, database, user, password, application_name: 'paws-backend', ...timeouts };
 }
 
-async function mustBeWritable(server: pg.Client | pg.Pool): Promise<void> {
+async function assertWritable(server: pg.Client | pg.Pool): Promise<void> {
   const { rows } = await server.query<{ writable: boolean }>(
     `select not pg_is_in_recovery() and current_setting('transaction_read_only') = 'off' as writable`,
   );
@@ -36,34 +36,34 @@ async function mustBeWritable(server: pg.Client | pg.Pool): Promise<void> {
 }
 
 /** Resolves with the address if that server accepts writes; rejects otherwise. */
-async function askWritable(address: Address): Promise<Address> {
+async function probeWritable(address: Address): Promise<Address> {
   const client = new pg.Client(optionsFor(address));
   client.on('error', () => {});
   try {
     await client.connect();
-    await mustBeWritable(client);
+    await assertWritable(client);
     return address;
   } finally {
     void client.end().catch(() => {});
   }
 }
 
-async function find(): Promise<Primary> {
-  const address = await Promise.any(settings.postgres.hosts.map(askWritable)).catch(() => {
-    throw new Error(`none of ${settings.postgres.hosts.map(nameOf).join(', ')} accepts writes`);
+async function findPrimary(): Promise<Primary> {
+  const address = await Promise.any(settings.postgres.hosts.map(probeWritable)).catch(() => {
+    throw new Error(`none of ${settings.postgres.hosts.map(formatAddress).join(', ')} accepts writes`);
   });
   const pool = new pg.Pool({ ...optionsFor(address), max: 4, idleTimeoutMillis: 30_000 });
   // The pool replaces a broken idle connection on next use; an unhandled error event would crash the process.
   pool.on('error', () => {});
-  log(`postgres: writing to ${nameOf(address)}`);
-  primary = { host: nameOf(address), pool };
+  log(`postgres: writing to ${formatAddress(address)}`);
+  primary = { host: formatAddress(address), pool };
   return primary;
 }
 
 /** Returns the primary, discovering it if necessary. Concurrent callers share one discovery. */
-function current(): Promise<Primary> {
+function getPrimary(): Promise<Primary> {
   if (primary !== null) return Promise.resolve(primary);
-  search ??= find().finally(() => {
+  search ??= findPrimary().finally(() => {
     search = null;
   });
   return search;
@@ -81,11 +81,11 @@ export async function query<Row extends pg.QueryResultRow>(text: string, values:
   for (let attempt = 1; ; attempt++) {
     let used: Primary | null = null;
     try {
-      used = await current();
+      used = await getPrimary();
       return (await used.pool.query<Row>(text, values)).rows;
     } catch (error) {
       const failure = error instanceof Error ? error : new Error(String(error));
-      if (failure instanceof pg.DatabaseError && statementFault.test(failure.code ?? '')) throw failure;
+      if (failure instanceof pg.DatabaseError && statementErrorCodes.test(failure.code ?? '')) throw failure;
       if (used !== null) forget(used, failure);
       if (attempt === attempts) throw failure;
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -97,8 +97,8 @@ export async function query<Row extends pg.QueryResultRow>(text: string, values:
 export async function check(): Promise<{ writable: boolean; host: string | null; error?: string }> {
   let used: Primary | null = null;
   try {
-    used = await current();
-    await mustBeWritable(used.pool);
+    used = await getPrimary();
+    await assertWritable(used.pool);
     return { writable: true, host: used.host };
   } catch (error) {
     const failure = error instanceof Error ? error : new Error(String(error));

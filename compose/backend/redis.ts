@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { log } from './log.ts';
-import { type Address, nameOf, settings } from './settings.ts';
+import { type Address, formatAddress, settings } from './settings.ts';
 
 /**
  * Connects to the Redis master reported by a Sentinel, or to the configured host if no Sentinel responds. Client
@@ -41,7 +41,7 @@ async function open(address: Address): Promise<Redis> {
   }
 }
 
-async function askSentinel(sentinel: Address): Promise<Address> {
+async function querySentinel(sentinel: Address): Promise<Address> {
   const client = await open(sentinel);
   try {
     const reply = await client.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', settings.redis.masterName);
@@ -52,12 +52,12 @@ async function askSentinel(sentinel: Address): Promise<Address> {
   }
 }
 
-async function find(): Promise<Master> {
+async function findMaster(): Promise<Master> {
   const [plain] = settings.redis.plain;
-  const named = await Promise.any(settings.redis.sentinels.map(askSentinel)).catch(() => plain);
+  const named = await Promise.any(settings.redis.sentinels.map(querySentinel)).catch(() => plain);
   if (named === undefined) throw new Error('no Sentinel answers and no plain address is set');
   const client = await open(named);
-  const found = { host: nameOf(named), client };
+  const found = { host: formatAddress(named), client };
   client.on('close', () => forget(found, 'connection closed'));
   log(`redis: using ${found.host}`);
   master = found;
@@ -71,10 +71,10 @@ function forget(lost: Master, why: string): void {
   lost.client.disconnect();
 }
 
-function current(): Promise<Master> {
+function getMaster(): Promise<Master> {
   if (master !== null) return Promise.resolve(master);
   if (search === null && Date.now() < nextTryAt) return Promise.reject(new Error('no Redis master'));
-  search ??= find().finally(() => {
+  search ??= findMaster().finally(() => {
     search = null;
     nextTryAt = Date.now() + pauseMs;
   });
@@ -83,7 +83,7 @@ function current(): Promise<Master> {
 
 /** Tries once on the master. After an error (such as a demoted master), the next call rediscovers the master. */
 export async function withRedis<T>(use: (client: Redis) => Promise<T>): Promise<T> {
-  const used = await current();
+  const used = await getMaster();
   try {
     return await use(used.client);
   } catch (error) {

@@ -3,7 +3,7 @@ import { log } from './log.ts';
 import * as postgres from './postgres.ts';
 import * as redis from './redis.ts';
 import { settings } from './settings.ts';
-import { enrol, read } from './students.ts';
+import { enrol, readStudent } from './students.ts';
 import { startTraffic, traffic, trafficMetrics } from './traffic.ts';
 
 const bodyLimit = 16 * 1024;
@@ -53,7 +53,7 @@ async function route(request: IncomingMessage, response: ServerResponse): Promis
   if (at.startsWith('GET /students/')) {
     const id = pathname.slice('/students/'.length);
     if (!uuid.test(id)) throw new BadRequest('the id is not a UUID');
-    const { student, cache } = await read(id);
+    const { student, cache } = await readStudent(id);
     if (student === null) return send(response, 404, { error: 'no such student' }, { 'x-cache': cache });
     return send(response, 200, student, { 'x-cache': cache });
   }

@@ -6,7 +6,7 @@ export interface Address {
 }
 
 /** Parses a list such as `a:1,b:2`; an empty string gives an empty list. */
-function addresses(text: string, defaultPort: number): Address[] {
+function parseAddresses(text: string, defaultPort: number): Address[] {
   return text
     .split(',')
     .map((part) => part.trim())
@@ -17,11 +17,11 @@ function addresses(text: string, defaultPort: number): Address[] {
     });
 }
 
-export function nameOf({ host, port }: Address): string {
+export function formatAddress({ host, port }: Address): string {
   return `${host}:${port}`;
 }
 
-function number(text: string | undefined, fallback: number): number {
+function parseNumber(text: string | undefined, fallback: number): number {
   const value = Number(text);
   return text === undefined || text === '' || !Number.isFinite(value) || value < 0 ? fallback : value;
 }
@@ -29,17 +29,17 @@ function number(text: string | undefined, fallback: number): number {
 const env = process.env;
 
 export const settings = {
-  port: number(env.PORT, 8080),
-  trafficRate: number(env.TRAFFIC_RATE, 2),
+  port: parseNumber(env.PORT, 8080),
+  trafficRate: parseNumber(env.TRAFFIC_RATE, 2),
   postgres: {
-    hosts: addresses(env.POSTGRES_HOSTS ?? 'localhost', 5432),
+    hosts: parseAddresses(env.POSTGRES_HOSTS ?? 'localhost', 5432),
     database: env.POSTGRES_DB ?? 'paws',
     user: env.POSTGRES_USER ?? 'paws',
     password: env.POSTGRES_PASSWORD ?? '',
   },
   redis: {
-    plain: addresses(env.REDIS_HOST ?? 'localhost', 6379),
-    sentinels: addresses(env.SENTINEL_HOSTS ?? '', 26379),
+    plain: parseAddresses(env.REDIS_HOST ?? 'localhost', 6379),
+    sentinels: parseAddresses(env.SENTINEL_HOSTS ?? '', 26379),
     masterName: env.MASTER_NAME ?? 'paws',
     password: env.REDIS_PASSWORD ?? '',
   },

@@ -31,26 +31,26 @@ export async function enrol(name: string, generated = false): Promise<Student> {
     [randomUUID(), name, generated],
   );
   if (student === undefined) throw new Error('the insert returned no row');
-  await remember(student);
+  await cacheStudent(student);
   return student;
 }
 
 /** Reads through the Redis cache and falls back to PostgreSQL when Redis is unavailable. */
-export async function read(id: string): Promise<{ student: Student | null; cache: 'hit' | 'miss' }> {
+export async function readStudent(id: string): Promise<{ student: Student | null; cache: 'hit' | 'miss' }> {
   const cached = await withRedis((client) => client.get(keyOf(id))).catch(() => null);
   if (cached !== null) return { student: JSON.parse(cached), cache: 'hit' };
   await ensureTable();
   const [student] = await query<Student>(`select ${columns} from students where id = $1`, [id]);
-  if (student !== undefined) await remember(student);
+  if (student !== undefined) await cacheStudent(student);
   return { student: student ?? null, cache: 'miss' };
 }
 
 /** Deletes generated students older than one hour to keep the table small. */
-export async function forgetGenerated(): Promise<void> {
+export async function deleteOldGeneratedStudents(): Promise<void> {
   await query(`delete from students where generated and enrolled_at < now() - interval '1 hour'`);
 }
 
-async function remember(student: Student): Promise<void> {
+async function cacheStudent(student: Student): Promise<void> {
   await withRedis((client) => client.set(keyOf(student.id), JSON.stringify(student), 'EX', cacheSeconds)).catch(
     () => {},
   );

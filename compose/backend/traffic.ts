@@ -1,4 +1,4 @@
-import { enrol, forgetGenerated, read } from './students.ts';
+import { deleteOldGeneratedStudents, enrol, readStudent } from './students.ts';
 
 /** Generates a light background load, so that there is traffic to monitor: one write for every three reads. */
 
@@ -18,10 +18,10 @@ export const trafficMetrics = (): string =>
   ].join('\n');
 
 async function step(count: number): Promise<void> {
-  if (count % cleanEvery === 0) await forgetGenerated();
+  if (count % cleanEvery === 0) await deleteOldGeneratedStudents();
   const id = recent[Math.floor(Math.random() * recent.length)];
   if (id !== undefined && count % 4 !== 0) {
-    await read(id);
+    await readStudent(id);
     return;
   }
   const student = await enrol(`Student ${count}`, true);

@@ -1,32 +1,39 @@
 import { StackError, toProblem } from '../base/errors.ts';
 import type { StackEvent } from '../base/events.ts';
-import { plain } from '../base/format.ts';
+import { sanitizeLine } from '../base/format.ts';
 import { createStore } from '../monitor/store.ts';
 import { namesOf } from '../systems/kit/actions/targets.ts';
-import type { Action, ActionMeans, ActionProgress, Actions, Given, Preview } from '../systems/kit/types.ts';
+import type {
+  Action,
+  ActionContext,
+  ActionController,
+  ActionDependencies,
+  ActionPreview,
+  ActionProgress,
+} from '../systems/kit/types.ts';
 
 export type ActionsOptions = {
   /** Returns the built-in actions, once they have been loaded. */
   readonly table: () => readonly Action[];
-  readonly open: () => Promise<{ readonly means: ActionMeans; readonly close: () => Promise<void> }>;
+  readonly open: () => Promise<{ readonly means: ActionDependencies; readonly close: () => Promise<void> }>;
   /** Loads the actions for the compose file's profiles. */
-  readonly more: (means: ActionMeans) => Promise<readonly Action[]>;
+  readonly more: (means: ActionDependencies) => Promise<readonly Action[]>;
   /** Returns a sentence explaining why changes are blocked right now, or null if they are allowed. */
-  readonly obstacle: (means: ActionMeans) => Promise<string | null>;
+  readonly obstacle: (means: ActionDependencies) => Promise<string | null>;
   /** Adds an event to the timeline. */
   readonly tell: (text: string, subject: string | null, level: StackEvent['level']) => void;
   /** Epoch ms. */
   readonly now: () => number;
 };
 
-type How = Parameters<Actions['start']>[1];
+type StartOptions = Parameters<ActionController['start']>[1];
 
 /** Idle time after which the connection is closed; while open, it polls the stack twice as often as the UI does. */
 const idleMs = 30_000;
 
 /** Runs actions for the UI, one at a time, and logs each to the timeline. Connects lazily on first use. */
-export function createActions({ table, open, more, obstacle, tell, now }: ActionsOptions): Actions {
-  let others: readonly Action[] = [];
+export function createActions({ table, open, more, obstacle, tell, now }: ActionsOptions): ActionController {
+  let profileActionList: readonly Action[] = [];
   let opened: ReturnType<typeof open> | null = null;
   const progress = createStore<ActionProgress>();
   let running: { readonly stop: AbortController; readonly ended: Promise<void> } | null = null;
@@ -35,27 +42,27 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   let idle: NodeJS.Timeout | undefined;
 
   /** Runs `use` with a shared connection, which stays open until it has been idle for `idleMs`. */
-  async function withMeans<T>(use: (means: ActionMeans) => Promise<T>): Promise<T> {
+  async function withDependencies<T>(use: (means: ActionDependencies) => Promise<T>): Promise<T> {
     clearTimeout(idle);
     users += 1;
     opened ??= open();
-    const mine = opened;
+    const connection = opened;
     try {
-      return await use((await mine).means);
+      return await use((await connection).means);
     } finally {
       users -= 1;
-      const failed = await mine.then(
+      const failed = await connection.then(
         () => false,
         () => true,
       );
-      if (failed && opened === mine) opened = null;
-      if (users === 0 && !failed) idle = setTimeout(letGo, idleMs).unref();
+      if (failed && opened === connection) opened = null;
+      if (users === 0 && !failed) idle = setTimeout(closeIdleConnection, idleMs).unref();
     }
   }
-  function letGo(): void {
-    const mine = opened;
+  function closeIdleConnection(): void {
+    const connection = opened;
     opened = null;
-    mine?.then(({ close }) => close()).catch(() => {}); // safe to ignore: the connection was only used for reading
+    connection?.then(({ close }) => close()).catch(() => {}); // safe to ignore: the connection was only used for reading
   }
   const change = (parts: Partial<ActionProgress>): void => {
     const now = progress.get();
@@ -63,43 +70,46 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   };
 
   /** Runs the action and logs its start, steps and result to the timeline. Never rejects. */
-  async function perform(action: Action, how: How, signal: AbortSignal): Promise<void> {
-    const subject = how.targets.length === 1 ? (how.targets[0]?.member ?? how.targets[0]?.name ?? null) : null;
-    const what = `${action.label.toLowerCase()} ${namesOf(how.targets)}`.trim();
+  async function perform(action: Action, startOptions: StartOptions, signal: AbortSignal): Promise<void> {
+    const subject =
+      startOptions.targets.length === 1
+        ? (startOptions.targets[0]?.member ?? startOptions.targets[0]?.name ?? null)
+        : null;
+    const what = `${action.label.toLowerCase()} ${namesOf(startOptions.targets)}`.trim();
     const say = (text: string): void => {
       change({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }] });
       tell(text, subject, 'info');
     };
-    let begun = false;
+    let hasStarted = false;
     try {
-      const result = await withMeans(async (means) => {
-        const given = await granted(means, action, how);
-        begun = true;
+      const result = await withDependencies(async (means) => {
+        const given = await checkPreconditions(means, action, startOptions);
+        hasStarted = true;
         tell(what, subject, 'warning');
-        for (const line of how.preview.kept ?? how.preview.literal) tell(line, subject, 'info');
-        return action.run({ ...given, choice: how.choice, say, signal });
+        for (const line of startOptions.preview.kept ?? startOptions.preview.literal) tell(line, subject, 'info');
+        return action.run({ ...given, choice: startOptions.choice, say, signal });
       });
       tell(`${what}: ${result}`, subject, 'good');
       change({ stage: 'done', endedAt: now(), result });
     } catch (error) {
-      const result = plain(toProblem(error).message);
-      if (begun) tell(`${what} failed: ${result}`, subject, 'bad');
+      const result = sanitizeLine(toProblem(error).message);
+      if (hasStarted) tell(`${what} failed: ${result}`, subject, 'bad');
       else tell(`${what} was not begun: ${result}`, subject, 'info');
       change({ stage: 'failed', endedAt: now(), result });
     }
   }
 
   /** Returns the action's input if the preview the user confirmed is still valid. @throws StackError `precondition` */
-  async function granted(
-    connected: ActionMeans,
+  async function checkPreconditions(
+    connected: ActionDependencies,
     action: Action,
-    { targets, input, choice, preview }: How,
-  ): Promise<Given> {
+    { targets, input, choice, preview }: StartOptions,
+  ): Promise<ActionContext> {
     const reason = await obstacle(connected);
     if (reason !== null) throw new StackError('precondition', reason);
     const seen = connected.seen();
     if (seen === null) throw new StackError('precondition', 'the stack has not been looked at yet: try again');
-    const given: Given = { targets, input, seen, means: connected };
+    const given: ActionContext = { targets, input, seen, means: connected };
     for (const target of targets) {
       const why = action.unavailable(target, seen);
       if (why !== null) throw new StackError('precondition', `${target.name}: ${why}`);
@@ -108,7 +118,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     if (fresh.refused !== null) throw new StackError('precondition', fresh.refused);
     if (JSON.stringify(fresh) !== JSON.stringify(preview)) {
       change({ fresh });
-      throw moved(fresh);
+      throw stalePreviewError(fresh);
     }
     if (!fresh.choices.some(({ id }) => id === choice))
       throw new StackError('internal', `no choice is called "${choice}"`);
@@ -116,18 +126,19 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   }
 
   return {
-    list: () => [...table(), ...others],
+    list: () => [...table(), ...profileActionList],
     async refresh() {
-      others = await withMeans(more);
+      profileActionList = await withDependencies(more);
     },
-    preview: (action, targets, input, seen) => withMeans((means) => action.preview({ targets, input, seen, means })),
+    preview: (action, targets, input, seen) =>
+      withDependencies((means) => action.preview({ targets, input, seen, means })),
     progress,
-    start(action, how) {
+    start(action, startOptions) {
       if (running !== null)
         throw new StackError('precondition', `${progress.get()?.action.label ?? 'an action'} still runs`);
       const { id, label, danger } = action;
       const stop = new AbortController();
-      const { targets, preview } = how;
+      const { targets, preview } = startOptions;
       progress.publish({
         action: { id, label, danger },
         targets,
@@ -138,7 +149,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
         endedAt: null,
         result: null,
       });
-      const ended = perform(action, how, stop.signal).finally(() => {
+      const ended = perform(action, startOptions, stop.signal).finally(() => {
         running = null;
       });
       running = { stop, ended };
@@ -155,5 +166,5 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
   };
 }
 
-const moved = ({ effects }: Preview): StackError =>
+const stalePreviewError = ({ effects }: ActionPreview): StackError =>
   new StackError('precondition', `roles have moved since: ${effects[0] ?? 'look again'}`);

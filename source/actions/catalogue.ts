@@ -1,15 +1,15 @@
 import type { Action } from '../systems/kit/types.ts';
 import { containerActions } from './container-actions.ts';
 import { recreateActions } from './container-recreate.ts';
-import { nearestFirst, operated } from './operated.ts';
+import { loadOperableSystems, sortDependentsFirst } from './operated.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { freezeActions } from './stack-freeze.ts';
 import { upDownActions } from './stack-up-down.ts';
 
 /** Loads all actions in menu order, except those generated from the compose file's profiles. */
-export async function openCatalogue(): Promise<readonly Action[]> {
-  const all = await operated();
-  const own = nearestFirst(all).map(({ actions }) => actions);
+export async function loadActionCatalogue(): Promise<readonly Action[]> {
+  const all = await loadOperableSystems();
+  const own = sortDependentsFirst(all).map(({ actions }) => actions);
   return [
     ...containerActions,
     ...recreateActions,

@@ -1,33 +1,40 @@
-import { plain } from '../base/format.ts';
-import { inCluster } from '../stack/clusters.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { narrowReportToCluster } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import type { Ways } from '../systems/kit/connection-parts.ts';
-import type { Connection, Connections } from '../systems/kit/console-types.ts';
-import { nearestFirst, type Operated, operated } from './operated.ts';
+import type { MemberConnections } from '../systems/kit/connection-parts.ts';
+import type { ConnectionString, Connections } from '../systems/kit/console-types.ts';
+import { loadOperableSystems, type OperableSystem, sortDependentsFirst } from './operated.ts';
 
 /**
  * Returns connection strings that let applications follow the leader across failovers: first those for this machine,
  * then those for containers on the stack's network. Pure.
  */
 export function connectionStrings(
-  systems: readonly Operated[],
-  ways: Ways,
+  systems: readonly OperableSystem[],
+  ways: MemberConnections,
   report: Report | null,
-): readonly Connection[] {
-  const told = nearestFirst(systems).flatMap(({ system, connections }) => {
+): readonly ConnectionString[] {
+  const perCluster = sortDependentsFirst(systems).flatMap(({ system, connections }) => {
     if (connections === undefined) return [];
     const clusters = (report?.clusters ?? []).filter((cluster) => cluster.system === system);
     if (report === null || clusters.length === 0) return [connections(ways, report)];
     return clusters.map((cluster) => {
-      const { here, inside } = connections(waysWithin(ways, report, cluster.name), inCluster(report, cluster));
-      return { here: here.map(calledAfter(cluster.name)), inside: inside.map(calledAfter(cluster.name)) };
+      const { here, inside } = connections(
+        connectionsInCluster(ways, report, cluster.name),
+        narrowReportToCluster(report, cluster),
+      );
+      return { here: here.map(withClusterPrefix(cluster.name)), inside: inside.map(withClusterPrefix(cluster.name)) };
     });
   });
-  return [...told.flatMap(({ here }) => here), ...told.flatMap(({ inside }) => inside)];
+  return [...perCluster.flatMap(({ here }) => here), ...perCluster.flatMap(({ inside }) => inside)];
 }
 
 /** Drops the members of other clusters: a client given the hosts of two clusters could write to either. */
-const waysWithin = ({ access, containers }: Ways, { clusters = [] }: Report, name: string): Ways => ({
+const connectionsInCluster = (
+  { access, containers }: MemberConnections,
+  { clusters = [] }: Report,
+  name: string,
+): MemberConnections => ({
   containers,
   access: access.filter(({ member }) => {
     const own = clusters.filter(({ system }) => system === member.system);
@@ -36,30 +43,33 @@ const waysWithin = ({ access, containers }: Ways, { clusters = [] }: Report, nam
   }),
 });
 
-const calledAfter =
+const withClusterPrefix =
   (cluster: string) =>
-  (string: Connection): Connection => ({ ...string, title: `${plain(cluster)} · ${string.title}` });
+  (string: ConnectionString): ConnectionString => ({ ...string, title: `${sanitizeLine(cluster)} · ${string.title}` });
 
 /** `list` returns the connection strings as of the last `refresh`. The first `refresh` connects to the engine. */
-export function createConnections(means: {
-  readonly survey: () => Promise<Ways>;
+export function createConnections(dependencies: {
+  readonly survey: () => Promise<MemberConnections>;
   readonly report: () => Report | null;
 }): Connections {
-  let known: { readonly ways: Ways; readonly systems: readonly Operated[] } | null = null;
-  let made: { readonly known: object; readonly report: Report | null; readonly list: readonly Connection[] } | null =
-    null;
+  let known: { readonly ways: MemberConnections; readonly systems: readonly OperableSystem[] } | null = null;
+  let cached: {
+    readonly known: object;
+    readonly report: Report | null;
+    readonly list: readonly ConnectionString[];
+  } | null = null;
   return {
     list() {
       if (known === null) return [];
-      const report = means.report();
+      const report = dependencies.report();
       // Recompute once per poll, not once per rendered frame.
-      if (made?.known !== known || made.report !== report) {
-        made = { known, report, list: connectionStrings(known.systems, known.ways, report) };
+      if (cached?.known !== known || cached.report !== report) {
+        cached = { known, report, list: connectionStrings(known.systems, known.ways, report) };
       }
-      return made.list;
+      return cached.list;
     },
     async refresh() {
-      const [ways, systems] = await Promise.all([means.survey(), operated()]);
+      const [ways, systems] = await Promise.all([dependencies.survey(), loadOperableSystems()]);
       known = { ways, systems };
     },
   };

@@ -1,4 +1,4 @@
-import { type ConsoleCommand, leaveShell } from '../systems/kit/actions/console.ts';
+import { type ConsoleCommand, shellExitHint } from '../systems/kit/actions/console.ts';
 
 /** Shells to search for in a container, most preferred first. */
 export const shells = ['bash', 'zsh', 'ash', 'sh'] as const;
@@ -22,6 +22,6 @@ export const shellCommand = (shell: readonly string[]): ConsoleCommand => ({
   argv: shell,
   env: {},
   name: shell.join(' '),
-  leave: leaveShell,
+  leave: shellExitHint,
   ownStatus: false,
 });

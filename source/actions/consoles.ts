@@ -1,16 +1,16 @@
 import { StackError, toProblem } from '../base/errors.ts';
 import { withoutHost } from '../base/topology.ts';
-import type { Run, RunInteractive } from '../engine/run.ts';
+import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
 import type { ConsoleEnd, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
 import type { Target } from '../systems/kit/types.ts';
-import { until } from '../systems/kit/until.ts';
+import { pollUntil } from '../systems/kit/until.ts';
 import { execArgv, shellCommand, shells } from './console-command.ts';
-import { operated } from './operated.ts';
+import { loadOperableSystems } from './operated.ts';
 
 /** Dependencies of the consoles, connected when the first console is opened. */
-export type ConsoleMeans = {
+export type ConsoleDependencies = {
   readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
   readonly survey: () => Promise<{
@@ -18,32 +18,32 @@ export type ConsoleMeans = {
     readonly containers: readonly ContainerDetails[];
   }>;
   /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
-  readonly toolsFor: (containerId: string) => { readonly cli: Run; readonly interactive: RunInteractive };
+  readonly toolsFor: (containerId: string) => { readonly cli: RunSubprocess; readonly interactive: RunInteractive };
 };
 
 /** Opens consoles in containers through the docker or podman CLI, which takes care of terminal handling. */
-export function createConsoles(open: () => Promise<ConsoleMeans>): Consoles {
+export function createConsoles(open: () => Promise<ConsoleDependencies>): Consoles {
   return {
     async find(kind, subject) {
       if (subject.container === null) {
         throw new StackError('precondition', `${subject.name} has no container of its own; select one, or a member`);
       }
-      const ground = await open();
-      const { access, containers } = await ground.survey();
+      const dependencies = await open();
+      const { access, containers } = await dependencies.survey();
       const details = containers.find(({ container }) => container.name === subject.container);
-      const running = runningOf(subject.name, details);
-      await checkCli(ground.toolsFor(running.container.id).cli);
+      const running = requireRunning(subject.name, details);
+      await checkCli(dependencies.toolsFor(running.container.id).cli);
       const command = await commandFor(kind, subject, {
         details: running,
         access,
-        command: ground.engine.control.command,
+        command: dependencies.engine.control.command,
       });
-      return consoleOf(ground, subject.name, running, command);
+      return consoleOf(dependencies, subject.name, running, command);
     },
   };
 }
 
-async function checkCli(cli: Run): Promise<void> {
+async function checkCli(cli: RunSubprocess): Promise<void> {
   const { exitCode } = await cli(['--version'], { timeoutMs: 5_000 });
   if (exitCode === 127) {
     throw new StackError(
@@ -54,7 +54,7 @@ async function checkCli(cli: Run): Promise<void> {
 }
 
 /** Returns `details` if the container is running. @throws StackError `not-running`, with a hint on how to fix it */
-function runningOf(name: string, details: ContainerDetails | undefined): ContainerDetails {
+function requireRunning(name: string, details: ContainerDetails | undefined): ContainerDetails {
   const state = details?.container.state ?? 'missing';
   if (details !== undefined && state === 'running') return details;
   const remedies: Readonly<Partial<Record<typeof state, string>>> = {
@@ -66,7 +66,7 @@ function runningOf(name: string, details: ContainerDetails | undefined): Contain
   throw new StackError('not-running', `no console: ${name} ${remedies[state] ?? 'is stopped; S starts it'}`);
 }
 
-type Look = {
+type ConsoleLookup = {
   readonly details: ContainerDetails;
   readonly access: readonly Access[];
   readonly command: Engine['control']['command'];
@@ -75,19 +75,19 @@ type Look = {
 async function commandFor(
   kind: ConsoleKind,
   { name, system }: Target,
-  { details, access, command }: Look,
+  { details, access, command }: ConsoleLookup,
 ): Promise<ConsoleCommand> {
   const member = access.find(
     (entry) => entry.member.container === details.container.name && (system === null || entry.member.system === system),
   );
-  const own = (await operated()).find((one) => one.system === member?.member.system);
+  const own = (await loadOperableSystems()).find((one) => one.system === member?.member.system);
   if (kind !== 'shell' && (member === undefined || own?.console === undefined)) {
     throw new StackError('precondition', `${name} is no database; e opens a shell in it`);
   }
   const wanted = [kind === 'cluster' ? own?.clusterConsole : undefined, own?.console].filter(
     (one) => one !== undefined,
   );
-  const { shell, found } = await programsIn(
+  const { shell, found } = await detectPrograms(
     details.container.id,
     wanted.flatMap(({ clients }) => clients),
     command,
@@ -107,31 +107,31 @@ async function commandFor(
 }
 
 /** Detects the shell and the `wanted` programs in a container: with one script, or without a shell by running each. */
-async function programsIn(
+async function detectPrograms(
   id: string,
   wanted: readonly string[],
-  command: Look['command'],
+  command: ConsoleLookup['command'],
 ): Promise<{ readonly shell: readonly string[] | null; readonly found: ReadonlySet<string> }> {
-  const look = `for p in ${[...shells, ...wanted].join(' ')}; do command -v "$p" >/dev/null 2>&1 && echo "$p"; done; exit 0`;
+  const script = `for p in ${[...shells, ...wanted].join(' ')}; do command -v "$p" >/dev/null 2>&1 && echo "$p"; done; exit 0`;
   for (const runner of [['sh'], ['busybox', 'sh'], ['bash']]) {
-    const { exitCode, output } = await command(id, [...runner, '-c', look]);
+    const { exitCode, output } = await command(id, [...runner, '-c', script]);
     if (exitCode !== 0) continue;
     const found = new Set(output.split(/\s+/).filter(Boolean));
     const shell = shells.find((program) => found.has(program));
     return { shell: shell === undefined ? runner : [shell], found };
   }
-  const there = await Promise.all(
+  const available = await Promise.all(
     wanted.map(async (program) =>
       (await command(id, [program, '--version'])).exitCode < noSuchProgram ? [program] : [],
     ),
   );
-  return { shell: null, found: new Set(there.flat()) };
+  return { shell: null, found: new Set(available.flat()) };
 }
 /** Exit codes 126 and 127 mean that the program could not be executed. */
 const noSuchProgram = 126;
 
 function consoleOf(
-  { engine, toolsFor }: ConsoleMeans,
+  { engine, toolsFor }: ConsoleDependencies,
   name: string,
   details: ContainerDetails,
   command: ConsoleCommand,
@@ -140,7 +140,7 @@ function consoleOf(
   const title = `${command.name} on ${name}`;
 
   /** Describes how the container ended or restarted (either closes the console); null if it is unchanged. */
-  const gone = async (): Promise<string | null> => {
+  const describeContainerExit = async (): Promise<string | null> => {
     const now = await engine.inspect(id);
     if (now === null) return 'was removed';
     const { state, exitCode } = now.container;
@@ -152,13 +152,17 @@ function consoleOf(
   const end = async (exitCode: number, tookMs: number): Promise<ConsoleEnd> => {
     if (exitCode === 0) return { said: null, unread: command.leave === '' };
     // The CLI sees its process exit before the engine reports that the container has stopped.
-    const patience = { everyMs: 50, deadlineMs: exitCode === killed ? 1_500 : 0, what: 'the container to end' };
-    const why = await until(gone, patience).catch(() => null);
+    const pollOptions = {
+      everyMs: 50,
+      deadlineMs: exitCode === killedExitCode ? 1_500 : 0,
+      what: 'the container to end',
+    };
+    const why = await pollUntil(describeContainerExit, pollOptions).catch(() => null);
     if (why !== null) return { said: `${title} ended: the container ${why}`, unread: false };
     const ended = `${title} ended with exit status ${exitCode}`;
     if (command.ownStatus) return { said: ended, unread: true };
     // A shell exits with the status of the last command, so report it only if the user had no time to type one.
-    return tookMs < hastyMs ? { said: ended, unread: true } : { said: null, unread: false };
+    return tookMs < immediateExitMs ? { said: ended, unread: true } : { said: null, unread: false };
   };
 
   return {
@@ -177,5 +181,5 @@ function consoleOf(
   };
 }
 /** Exit code of a killed process: 128 + SIGKILL. */
-const killed = 137;
-const hastyMs = 1_000;
+const killedExitCode = 137;
+const immediateExitMs = 1_000;

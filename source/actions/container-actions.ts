@@ -1,15 +1,15 @@
 import type { ContainerState } from '../base/topology.ts';
-import { untilWell, wellDeadlineMs } from '../systems/kit/actions/health.ts';
+import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/health.ts';
 import { containerRow, namesOf } from '../systems/kit/actions/targets.ts';
 import { previewOf } from '../systems/kit/preview.ts';
-import type { Action, Given, Running, Seen, Target } from '../systems/kit/types.ts';
-import { previewAway, type Taking, takeAway } from './container-away.ts';
+import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../systems/kit/types.ts';
+import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-away.ts';
 
 const base = { scope: 'container', system: null, many: true, ask: null } as const;
 
 /** Builds an availability check that returns null if the container is in one of `states`, or else the reason. */
-export function onlyWhile(states: readonly ContainerState[]) {
-  return (target: Target, seen: Seen): string | null => {
+export function requireContainerState(states: readonly ContainerState[]) {
+  return (target: Target, seen: StackState): string | null => {
     const state = containerRow(target, seen)?.state ?? 'missing';
     if (states.includes(state)) return null;
     return state === 'missing' ? 'its container is gone: recreate it' : `it is ${state}`;
@@ -17,63 +17,63 @@ export function onlyWhile(states: readonly ContainerState[]) {
 }
 
 /** Returns the target's container name, which the engine API accepts in place of an id. */
-export const nameOf = ({ container, name }: Target): string => container ?? name;
-const call = (what: string) => (target: Target) => [`POST /containers/${nameOf(target)}/${what}`];
+export const targetContainerName = ({ container, name }: Target): string => container ?? name;
+const apiCall = (what: string) => (target: Target) => [`POST /containers/${targetContainerName(target)}/${what}`];
 
-const stop: Taking = {
+const stop: ContainerOperation = {
   verb: 'stop',
   passing: false,
   orderly: true,
-  literal: call('stop'),
-  does: (target, { means }) => means.engine.control.stop(nameOf(target)),
+  literal: apiCall('stop'),
+  does: (target, { means }) => means.engine.control.stop(targetContainerName(target)),
   done: 'stopped',
 };
-export const restart: Taking = {
+export const restartOperation: ContainerOperation = {
   verb: 'restart',
   passing: true,
   orderly: true,
-  literal: call('restart'),
-  does: (target, { means }) => means.engine.control.restart(nameOf(target)),
+  literal: apiCall('restart'),
+  does: (target, { means }) => means.engine.control.restart(targetContainerName(target)),
   done: 'restarted',
   begins: 'restarts',
 };
-const pause: Taking = {
+const pause: ContainerOperation = {
   verb: 'pause',
   passing: false,
   orderly: false,
-  literal: call('pause'),
-  does: (target, { means }) => means.engine.control.pause(nameOf(target)),
+  literal: apiCall('pause'),
+  does: (target, { means }) => means.engine.control.pause(targetContainerName(target)),
   done: 'paused',
 };
 
 /** Builds `preview` and `run` for an action that stops, pauses or restarts containers. */
-const taken = (taking: Taking): Pick<Action, 'preview' | 'run'> => ({
-  preview: (given) => previewAway(taking, given),
-  run: (running) => takeAway(taking, running),
+const disruptiveAction = (taking: ContainerOperation): Pick<Action, 'preview' | 'run'> => ({
+  preview: (given) => previewContainerOperation(taking, given),
+  run: (running) => runContainerOperation(taking, running),
 });
 
 /** Builds `preview` and `run` for start or unpause. These cause no downtime; each target is awaited until healthy. */
-function brought(what: 'start' | 'unpause', done: string): Pick<Action, 'preview' | 'run'> {
+function resumingAction(what: 'start' | 'unpause', done: string): Pick<Action, 'preview' | 'run'> {
   return {
-    preview: async ({ targets }: Given) =>
+    preview: async ({ targets }: ActionContext) =>
       previewOf({
         effects: [
-          `${namesOf(targets)}: awaited until healthy, ${wellDeadlineMs / 1_000} s at most${targets.length > 1 ? ' each' : ''}.`,
+          `${namesOf(targets)}: awaited until healthy, ${healthyTimeoutMs / 1_000} s at most${targets.length > 1 ? ' each' : ''}.`,
         ],
-        literal: targets.flatMap(call(what)),
+        literal: targets.flatMap(apiCall(what)),
         choices: [{ id: 'go', label: what }],
       }),
-    async run(running: Running) {
+    async run(running: ActionRunContext) {
       const { targets, means, say, signal } = running;
       const since = Date.now();
       // Start all targets before waiting: an etcd or Patroni member that starts alone waits for its peers.
       for (const target of targets) {
         signal.throwIfAborted();
-        await means.engine.control[what](nameOf(target));
+        await means.engine.control[what](targetContainerName(target));
         say(`${target.name} ${done}`);
       }
       for (const target of targets) {
-        await untilWell(running, target, since);
+        await waitUntilHealthy(running, target, since);
         say(`${target.name} is healthy`);
       }
       return `${namesOf(targets)} ${done} and healthy`;
@@ -88,8 +88,8 @@ export const containerActions: readonly Action[] = [
     label: 'Start',
     does: 'Starts the container and waits until it is healthy.',
     danger: 'safe',
-    unavailable: onlyWhile(['exited', 'created', 'dead']),
-    ...brought('start', 'started'),
+    unavailable: requireContainerState(['exited', 'created', 'dead']),
+    ...resumingAction('start', 'started'),
   },
   {
     ...base,
@@ -97,8 +97,8 @@ export const containerActions: readonly Action[] = [
     label: 'Restart',
     does: 'Stops and starts the container and waits until it is healthy; several one after the other.',
     danger: 'disrupts',
-    unavailable: onlyWhile(['running', 'restarting']),
-    ...taken(restart),
+    unavailable: requireContainerState(['running', 'restarting']),
+    ...disruptiveAction(restartOperation),
   },
   {
     ...base,
@@ -106,8 +106,8 @@ export const containerActions: readonly Action[] = [
     label: 'Stop',
     does: 'Stops the container in good order; who leads can switch over first.',
     danger: 'disrupts',
-    unavailable: onlyWhile(['running', 'restarting']),
-    ...taken(stop),
+    unavailable: requireContainerState(['running', 'restarting']),
+    ...disruptiveAction(stop),
   },
   {
     ...base,
@@ -115,8 +115,8 @@ export const containerActions: readonly Action[] = [
     label: 'Pause',
     does: 'Freezes the processes of the container: it keeps its connections and answers nobody.',
     danger: 'disrupts',
-    unavailable: onlyWhile(['running']),
-    ...taken(pause),
+    unavailable: requireContainerState(['running']),
+    ...disruptiveAction(pause),
   },
   {
     ...base,
@@ -124,7 +124,7 @@ export const containerActions: readonly Action[] = [
     label: 'Unpause',
     does: 'Lets the processes of the container go on.',
     danger: 'safe',
-    unavailable: onlyWhile(['paused']),
-    ...brought('unpause', 'goes on'),
+    unavailable: requireContainerState(['paused']),
+    ...resumingAction('unpause', 'goes on'),
   },
 ];

@@ -1,57 +1,57 @@
 import { list } from '../base/format.ts';
-import type { Away } from '../systems/kit/actions/operations.ts';
-import { answering, memberBehind } from '../systems/kit/actions/targets.ts';
-import { leaveIt } from '../systems/kit/preview.ts';
-import type { Choice, Preview, Seen, Target } from '../systems/kit/types.ts';
-import type { Operated } from './operated.ts';
+import type { MemberOutage } from '../systems/kit/actions/operations.ts';
+import { memberOfTarget, respondingMembers } from '../systems/kit/actions/targets.ts';
+import { cancelChoice } from '../systems/kit/preview.ts';
+import type { ActionChoice, ActionPreview, StackState, Target } from '../systems/kit/types.ts';
+import type { OperableSystem } from './operated.ts';
 
 /** Describes the impact of taking the targets down (affected members, downtime) and the choices offered to the user. */
-export function effectsOf(
-  away: Away,
+export function describeOutageEffects(
+  away: MemberOutage,
   targets: readonly Target[],
-  seen: Seen,
-  all: readonly Operated[],
-): Pick<Preview, 'effects' | 'choices'> {
-  const members = targets.flatMap((target) => memberBehind(target, seen) ?? []);
-  const others = targets.filter((target) => memberBehind(target, seen) === null);
-  const told = all.flatMap((one) => {
+  seen: StackState,
+  all: readonly OperableSystem[],
+): Pick<ActionPreview, 'effects' | 'choices'> {
+  const members = targets.flatMap((target) => memberOfTarget(target, seen) ?? []);
+  const others = targets.filter((target) => memberOfTarget(target, seen) === null);
+  const impacts = all.flatMap((one) => {
     const names = members.filter(({ system }) => system === one.system).map(({ name }) => name);
     return names.length === 0 ? [] : [systemEffects(away, one, names, seen, all)];
   });
   const effects = [
-    ...told.flatMap(({ effects: some }) => some),
+    ...impacts.flatMap(({ effects: some }) => some),
     ...(others.length === 0 ? [] : [`${list(others.map(({ name }) => name))}: what it serves stops meanwhile.`]),
     ...(targets.length > 1 ? ['One after the other: those nobody waits for first, who leads last.'] : []),
   ];
-  return { effects, choices: choicesFor(away, told) };
+  return { effects, choices: choicesFor(away, impacts) };
 }
 
-type Told = { readonly effects: readonly string[]; readonly breaks: boolean; readonly handsOver: boolean };
+type SystemImpact = { readonly effects: readonly string[]; readonly breaks: boolean; readonly handsOver: boolean };
 
-function choicesFor({ verb }: Away, told: readonly Told[]): readonly Choice[] {
+function choicesFor({ verb }: MemberOutage, impacts: readonly SystemImpact[]): readonly ActionChoice[] {
   const anyway = { id: 'anyway', label: `${verb} anyway` };
   const first = { id: 'handover', label: `switch over first, then ${verb}` };
-  const handsOver = told.some((one) => one.handsOver);
-  if (told.some(({ breaks }) => breaks)) return [leaveIt, ...(handsOver ? [first] : []), anyway];
+  const handsOver = impacts.some((one) => one.handsOver);
+  if (impacts.some(({ breaks }) => breaks)) return [cancelChoice, ...(handsOver ? [first] : []), anyway];
   return handsOver ? [first, anyway] : [{ id: 'go', label: verb }];
 }
 
 function systemEffects(
-  away: Away,
-  { system, leadership, spares, breaks }: Operated,
+  away: MemberOutage,
+  { system, leadership, spares, breaks }: OperableSystem,
   names: readonly string[],
-  seen: Seen,
-  all: readonly Operated[],
-): Told {
+  seen: StackState,
+  all: readonly OperableSystem[],
+): SystemImpact {
   const { report } = seen;
   // Members that restart one at a time are never down simultaneously.
   const together = away.passing ? names.slice(0, 1) : names;
-  const broken = breaks(answering(system, seen).filter((name) => !together.includes(name)).length, away, seen);
-  if (broken !== null) {
-    const bereft = all.flatMap((one) =>
+  const outage = breaks(respondingMembers(system, seen).filter((name) => !together.includes(name)).length, away, seen);
+  if (outage !== null) {
+    const dependencyLossImpact = all.flatMap((one) =>
       one.standsOn.includes(system) && report[one.system] != null ? (one.bereft?.(seen) ?? []) : [],
     );
-    return { effects: [`${[broken, ...bereft].join(': ')}.`], breaks: true, handsOver: false };
+    return { effects: [`${[outage, ...dependencyLossImpact].join(': ')}.`], breaks: true, handsOver: false };
   }
   const leader = leadership?.leader(report) ?? null;
   if (leadership === undefined || leader === null || !names.includes(leader)) {

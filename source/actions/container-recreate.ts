@@ -2,66 +2,70 @@ import { list } from '../base/format.ts';
 import { displayName } from '../base/replicas.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
 import { containerRow } from '../systems/kit/actions/targets.ts';
-import type { Action, Given, Preview, Seen, Target } from '../systems/kit/types.ts';
-import { nameOf, onlyWhile } from './container-actions.ts';
-import { previewAway, type Taking, takeAway } from './container-away.ts';
+import type { Action, ActionContext, ActionPreview, StackState, Target } from '../systems/kit/types.ts';
+import { requireContainerState, targetContainerName } from './container-actions.ts';
+import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-away.ts';
 
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
-const composing = () => import('../systems/kit/actions/by-compose.ts');
+const importComposeRunner = () => import('../systems/kit/actions/by-compose.ts');
 
-const composeWords = (service: string): readonly string[] => [
+const recreateArgs = (service: string): readonly string[] => [
   ...['up', '--detach', '--no-build', '--force-recreate'],
   service,
 ];
 
-const serviceOf = (target: Target, seen: Seen): string | null => containerRow(target, seen)?.service ?? null;
+const serviceOf = (target: Target, seen: StackState): string | null => containerRow(target, seen)?.service ?? null;
 
-const recreate: Taking = {
+const recreate: ContainerOperation = {
   verb: 'recreate',
   passing: true,
   orderly: true,
-  literal: (target, { seen }) => [`docker compose ${composeWords(serviceOf(target, seen) ?? target.name).join(' ')}`],
+  literal: (target, { seen }) => [`docker compose ${recreateArgs(serviceOf(target, seen) ?? target.name).join(' ')}`],
   async does(target, { means, seen, signal }) {
-    const words = composeWords(serviceOf(target, seen) ?? target.name);
-    const { byCompose, reachesFurther } = await composing();
+    const args = recreateArgs(serviceOf(target, seen) ?? target.name);
+    const { runComposeCommand, reachesFurther } = await importComposeRunner();
     // `--no-deps` makes the next `up` recreate this container, so use it only if other containers would be affected.
-    const alone = (await reachesFurther(means, words, nameOf(target))) ? ['--no-deps'] : [];
-    await byCompose(means, [...words, ...alone], { what: `recreating ${target.name}`, signal });
+    const noDepsFlag = (await reachesFurther(means, args, targetContainerName(target))) ? ['--no-deps'] : [];
+    await runComposeCommand(means, [...args, ...noDepsFlag], { what: `recreating ${target.name}`, signal });
   },
   done: 'recreated',
   begins: 'is recreated',
 };
 
 /** Returns the name of the engine's CLI; both take the same arguments. */
-const program = ({ snapshot }: Seen): string => (snapshot.engine.version?.startsWith('Podman') ? 'podman' : 'docker');
+const cliName = ({ snapshot }: StackState): string =>
+  snapshot.engine.version?.startsWith('Podman') ? 'podman' : 'docker';
 
-const remove: Taking = {
+const remove: ContainerOperation = {
   verb: 'remove',
   passing: false,
   orderly: true,
   literal: (target, { seen }) => [
-    ...(runs(target, seen) ? [`POST /containers/${nameOf(target)}/stop`] : []),
-    `${program(seen)} rm ${nameOf(target)}`,
+    ...(isRunning(target, seen) ? [`POST /containers/${targetContainerName(target)}/stop`] : []),
+    `${cliName(seen)} rm ${targetContainerName(target)}`,
   ],
   async does(target, { means, seen, signal }) {
-    if (runs(target, means.seen() ?? seen)) await means.engine.control.stop(nameOf(target));
-    await (await composing()).byCli(means, ['rm', nameOf(target)], { what: `removing ${target.name}`, signal });
+    if (isRunning(target, means.seen() ?? seen)) await means.engine.control.stop(targetContainerName(target));
+    await (await importComposeRunner()).runEngineCli(means, ['rm', targetContainerName(target)], {
+      what: `removing ${target.name}`,
+      signal,
+    });
   },
   done: 'removed',
 };
 
-const runs = (target: Target, seen: Seen): boolean =>
+const isRunning = (target: Target, seen: StackState): boolean =>
   ['running', 'restarting'].includes(containerRow(target, seen)?.state ?? 'missing');
 
-async function previewGone(taking: Taking, given: Given): Promise<Preview> {
-  const [{ dataInside, tellingLoss, withWarning }, preview, all] = await Promise.all([
+async function previewWithDataLoss(operation: ContainerOperation, given: ActionContext): Promise<ActionPreview> {
+  const [{ servicesWithoutDataVolume, withDataLossWarning, withWarning }, preview, all] = await Promise.all([
     import('./data-inside.ts'),
-    previewAway(taking, given),
+    previewContainerOperation(operation, given),
     given.means.containers(),
   ]);
-  const names = given.targets.map(nameOf);
+  const names = given.targets.map(targetContainerName);
   // Compose cannot recreate one replica: `up --force-recreate` takes a service.
-  const services = taking === recreate ? given.targets.map((target) => serviceOf(target, given.seen)) : [];
+  const services = operation === recreate ? given.targets.map((target) => serviceOf(target, given.seen)) : [];
   const siblings = given.seen.report.containers.filter(
     ({ name, service, replica }) => replica !== undefined && services.includes(service) && !names.includes(name),
   );
@@ -69,11 +73,11 @@ async function previewGone(taking: Taking, given: Given): Promise<Preview> {
   const containers = withReplicaNames(all).filter(({ container }) => affected.includes(container.name));
   const warning = `${list(siblings.map(displayName))} will be recreated at the same time: Compose recreates all replicas of a service.`;
   const whole = siblings.length === 0 ? preview : withWarning(preview, warning);
-  return tellingLoss(whole, dataInside(containers, { inherits: taking === recreate }));
+  return withDataLossWarning(whole, servicesWithoutDataVolume(containers, { inherits: operation === recreate }));
 }
 
-async function previewRemove(given: Given): Promise<Preview> {
-  const preview = await previewGone(remove, given);
+async function previewRemove(given: ActionContext): Promise<ActionPreview> {
+  const preview = await previewWithDataLoss(remove, given);
   const kept = 'The container and what was written in it are gone; its volumes stay, and recreating it brings it back.';
   return { ...preview, effects: [...preview.effects, kept] };
 }
@@ -89,8 +93,8 @@ export const recreateActions: readonly Action[] = [
     many: true,
     ask: null,
     unavailable: (target, seen) => (serviceOf(target, seen) === null ? 'no Compose service made it' : null),
-    preview: (given) => previewGone(recreate, given),
-    run: (running) => takeAway(recreate, running),
+    preview: (given) => previewWithDataLoss(recreate, given),
+    run: (running) => runContainerOperation(recreate, running),
   },
   {
     id: 'container.remove',
@@ -101,8 +105,8 @@ export const recreateActions: readonly Action[] = [
     danger: 'destroys',
     many: true,
     ask: null,
-    unavailable: onlyWhile(['running', 'restarting', 'exited', 'created', 'dead']),
+    unavailable: requireContainerState(['running', 'restarting', 'exited', 'created', 'dead']),
     preview: previewRemove,
-    run: (running) => takeAway(remove, running),
+    run: (running) => runContainerOperation(remove, running),
   },
 ];

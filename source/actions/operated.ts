@@ -1,10 +1,10 @@
 import { StackError } from '../base/errors.ts';
-import type { System as Name } from '../base/topology.ts';
+import type { SystemName as Name } from '../base/topology.ts';
 import type { Dump, Operations } from '../systems/kit/actions/operations.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
-export type Operated = Operations & {
+export type OperableSystem = Operations & {
   readonly system: Name;
   readonly title: string;
   readonly standsOn: readonly Name[];
@@ -13,7 +13,7 @@ export type Operated = Operations & {
 };
 
 /** Loads the operations of every system, in registry order. They are loaded together with the menus. */
-export const operated = (): Promise<readonly Operated[]> =>
+export const loadOperableSystems = (): Promise<readonly OperableSystem[]> =>
   Promise.all(
     Object.entries<System>(systems).map(async ([system, { title, standsOn = [], writes, operations }]) => ({
       ...(await operations()),
@@ -25,12 +25,14 @@ export const operated = (): Promise<readonly Operated[]> =>
   );
 
 /** Sorts the systems that applications use before the systems that they depend on. */
-export const nearestFirst = (all: readonly Operated[]): readonly Operated[] =>
+export const sortDependentsFirst = (all: readonly OperableSystem[]): readonly OperableSystem[] =>
   all.toSorted((a, b) => Number(b.standsOn.length > 0) - Number(a.standsOn.length > 0));
 
 /** Returns the dump operations used by `backup` and `restore`, from the first system that supports dumps. */
-export async function dumped(): Promise<Dump & { readonly system: Name }> {
-  const [first] = (await operated()).flatMap(({ system, dump }) => (dump === undefined ? [] : [{ system, ...dump }]));
+export async function loadDumpOperations(): Promise<Dump & { readonly system: Name }> {
+  const [first] = (await loadOperableSystems()).flatMap(({ system, dump }) =>
+    dump === undefined ? [] : [{ system, ...dump }],
+  );
   if (first === undefined) throw new StackError('internal', 'no system has a dump');
   return first;
 }

@@ -1,52 +1,60 @@
 import { list } from '../base/format.ts';
-import type { System } from '../base/topology.ts';
+import type { SystemName } from '../base/topology.ts';
 import { clusterReasons } from '../systems/kit/actions/health.ts';
 import { memberTarget } from '../systems/kit/actions/targets.ts';
-import { refusal } from '../systems/kit/preview.ts';
-import type { Action, Given, Preview, Running, Seen, Target } from '../systems/kit/types.ts';
-import { restart } from './container-actions.ts';
-import { previewAway, type Taking, takeAway } from './container-away.ts';
-import type { Operated } from './operated.ts';
+import { refusedPreview } from '../systems/kit/preview.ts';
+import type {
+  Action,
+  ActionContext,
+  ActionPreview,
+  ActionRunContext,
+  StackState,
+  Target,
+} from '../systems/kit/types.ts';
+import { restartOperation } from './container-actions.ts';
+import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-away.ts';
+import type { OperableSystem } from './operated.ts';
 
 /** Restarts whole containers, as users expect: this covers both Patroni and its PostgreSQL, with any image. */
-const taking: Taking = { ...restart, always: true };
+const rollingOperation: ContainerOperation = { ...restartOperation, always: true };
 
-const all = (system: System, seen: Seen): readonly Target[] =>
+const memberTargets = (system: SystemName, seen: StackState): readonly Target[] =>
   (seen.report[system]?.members ?? []).map(({ name }) => memberTarget(system, name, seen));
 
 /** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
-function notWhole(system: System, seen: Seen): string | null {
+function unhealthyReason(system: SystemName, seen: StackState): string | null {
   const cluster = seen.report[system] ?? null;
   if (cluster === null) return 'the stack has none';
-  const away = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
-  if (away.length > 0) return `${list(away)} ${away.length === 1 ? 'does' : 'do'} not answer: mend that first`;
+  const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
+  if (unresponsive.length > 0)
+    return `${list(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer: mend that first`;
   const [why] = clusterReasons(system, seen);
   if (why !== undefined) return why;
-  const [said] = seen.report.verdict.reasons.filter((reason) => reason.system === system);
-  return said?.text ?? null;
+  const [firstReason] = seen.report.verdict.reasons.filter((reason) => reason.system === system);
+  return firstReason?.text ?? null;
 }
 
-async function preview({ system, title }: Whose, given: Given): Promise<Preview> {
-  const why = notWhole(system, given.seen);
-  if (why !== null) return refusal(`${title} is not whole: ${why}`);
-  const targets = all(system, given.seen);
-  const shown = await previewAway(taking, { ...given, targets });
+async function preview({ system, title }: SystemIdentity, given: ActionContext): Promise<ActionPreview> {
+  const why = unhealthyReason(system, given.seen);
+  if (why !== null) return refusedPreview(`${title} is not whole: ${why}`);
+  const targets = memberTargets(system, given.seen);
+  const shown = await previewContainerOperation(rollingOperation, { ...given, targets });
   // A rolling restart always switches over first; only a single-member cluster gets a downtime warning.
-  const anyway = shown.choices.some(({ id }) => id === 'handover') ? 'handover' : 'go';
-  return { ...shown, choices: [{ id: anyway, label: 'restart one by one' }] };
+  const choiceId = shown.choices.some(({ id }) => id === 'handover') ? 'handover' : 'go';
+  return { ...shown, choices: [{ id: choiceId, label: 'restart one by one' }] };
 }
 
-async function run(system: System, running: Running): Promise<string> {
+async function run(system: SystemName, running: ActionRunContext): Promise<string> {
   const startedAt = performance.now();
-  const targets = all(system, running.means.seen() ?? running.seen);
-  await takeAway(taking, { ...running, targets });
+  const targets = memberTargets(system, running.means.seen() ?? running.seen);
+  await runContainerOperation(rollingOperation, { ...running, targets });
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
   return `${list(targets.map(({ name }) => name))} restarted one by one in ${seconds} s`;
 }
 
-type Whose = Pick<Operated, 'system' | 'title'>;
+type SystemIdentity = Pick<OperableSystem, 'system' | 'title'>;
 
-export const rollingRestart = ({ system, title }: Whose): Action => ({
+export const rollingRestart = ({ system, title }: SystemIdentity): Action => ({
   id: `${system}.rolling-restart`,
   label: 'Rolling restart',
   does: `Restarts every ${title} container, one by one and awaited; who leads hands over first and is the last.`,
@@ -55,7 +63,7 @@ export const rollingRestart = ({ system, title }: Whose): Action => ({
   danger: 'disrupts',
   many: false,
   ask: null,
-  unavailable: (_target, seen) => notWhole(system, seen),
+  unavailable: (_target, seen) => unhealthyReason(system, seen),
   preview: (given) => preview({ system, title }, given),
   run: (running) => run(system, running),
 });

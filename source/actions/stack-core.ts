@@ -3,7 +3,7 @@ import { profilesOf } from '../engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 
 /** Returns the core services: those that belong to every profile. */
-export function coreOf({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
+export function coreServicesOf({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<string> {
   const profiles = profilesOf(file);
   const always = file.services.filter(
     (service) => service.profiles.length === 0 || profiles.every((profile) => service.profiles.includes(profile)),
@@ -15,7 +15,7 @@ export function coreOf({ file }: Pick<ComposeProject, 'file'>): ReadonlySet<stri
  * Returns the running containers of non-core services; empty if there is no core. They are stopped before the core,
  * once the core holds leadership: if all stopped at once, one of them could take over at the last moment.
  */
-export function besideCore(
+export function nonCoreContainers(
   containers: readonly ContainerDetails[],
   core: ReadonlySet<string>,
 ): readonly ContainerDetails[] {

@@ -3,37 +3,37 @@ import { plural } from '../base/format.ts';
 import type { ContainerRow } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { previewOf } from '../systems/kit/preview.ts';
-import type { Action, Given, Preview, Running, Seen } from '../systems/kit/types.ts';
-import { operated } from './operated.ts';
-import { untilAllWell } from './stack-well.ts';
+import type { Action, ActionContext, ActionPreview, ActionRunContext, StackState } from '../systems/kit/types.ts';
+import { loadOperableSystems } from './operated.ts';
+import { waitForStackHealthy } from './stack-well.ts';
 
 /** Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. */
 const order: readonly ContainerRow['role'][] = [null, 'backend', ...systemNames.toReversed()];
 
 /** Returns the stack's containers in the given state, sorted into pause order. */
-const inState = (state: ContainerRow['state'], { report }: Seen): readonly ContainerRow[] =>
+const inState = (state: ContainerRow['state'], { report }: StackState): readonly ContainerRow[] =>
   report.containers
     .filter((row) => row.state === state)
     .toSorted((a, b) => order.indexOf(a.role) - order.indexOf(b.role));
 
-async function freezing({ seen }: Given): Promise<Preview> {
-  const asleep = (await operated()).flatMap((system) => system.asleep ?? []);
+async function previewPause({ seen }: ActionContext): Promise<ActionPreview> {
+  const pauseEffects = (await loadOperableSystems()).flatMap((system) => system.asleep ?? []);
   return previewOf({
     effects: [
       `All ${plural(inState('running', seen).length, 'container')} freeze: connections stay open, and nobody answers.`,
-      ...asleep.map(({ before }) => before(seen)),
+      ...pauseEffects.map(({ before }) => before(seen)),
     ],
     literal: inState('running', seen).map(({ name }) => `POST /containers/${name}/pause`),
     choices: [{ id: 'go', label: 'pause the stack' }],
   });
 }
 
-async function thawing({ seen }: Given): Promise<Preview> {
-  const asleep = (await operated()).flatMap((system) => system.asleep ?? []).toReversed();
+async function previewResume({ seen }: ActionContext): Promise<ActionPreview> {
+  const pauseEffects = (await loadOperableSystems()).flatMap((system) => system.asleep ?? []).toReversed();
   return previewOf({
     effects: [
       'etcd goes on first, then the databases, then the Sentinels and the application; awaited until everything is ok.',
-      `${asleep.map(({ after }) => after).join('; ')}.`,
+      `${pauseEffects.map(({ after }) => after).join('; ')}.`,
     ],
     literal: inState('paused', seen)
       .toReversed()
@@ -42,7 +42,7 @@ async function thawing({ seen }: Given): Promise<Preview> {
   });
 }
 
-async function freeze({ means, seen, say, signal }: Running): Promise<string> {
+async function pauseStack({ means, seen, say, signal }: ActionRunContext): Promise<string> {
   const rows = inState('running', means.seen() ?? seen);
   for (const [index, { name }] of rows.entries()) {
     if (signal.aborted) {
@@ -57,13 +57,13 @@ async function freeze({ means, seen, say, signal }: Running): Promise<string> {
   return `the stack is paused: ${plural(rows.length, 'container')}`;
 }
 
-async function thaw(running: Running): Promise<string> {
+async function resumeStack(running: ActionRunContext): Promise<string> {
   const { means, seen, say } = running;
   const rows = inState('paused', means.seen() ?? seen).toReversed();
   // Ignore aborts here: a half-resumed stack is worse than a fully resumed one.
   for (const { name } of rows) await means.engine.control.unpause(name);
   say(`${plural(rows.length, 'container')} resumed`);
-  await untilAllWell(running, Date.now());
+  await waitForStackHealthy(running, Date.now());
   return `the stack goes on: ${plural(rows.length, 'container')}`;
 }
 
@@ -77,8 +77,8 @@ export const freezeActions: readonly Action[] = [
     does: 'Freezes every container of the stack, so that it costs no processor time; memory stays taken.',
     danger: 'disrupts',
     unavailable: (_target, seen) => (inState('running', seen).length > 0 ? null : 'no container runs'),
-    preview: freezing,
-    run: freeze,
+    preview: previewPause,
+    run: pauseStack,
   },
   {
     ...base,
@@ -87,7 +87,7 @@ export const freezeActions: readonly Action[] = [
     does: 'Lets every paused container go on and waits until the stack is ok.',
     danger: 'safe',
     unavailable: (_target, seen) => (inState('paused', seen).length > 0 ? null : 'no container is paused'),
-    preview: thawing,
-    run: thaw,
+    preview: previewResume,
+    run: resumeStack,
   },
 ];

@@ -1,9 +1,9 @@
-import type { Part } from '../base/events.ts';
-import { ranks, worst } from '../base/levels.ts';
-import type { View } from '../monitor/types.ts';
+import type { StackComponent } from '../base/events.ts';
+import { levelRanks, worstLevelOf } from '../base/levels.ts';
+import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Incident } from '../stack/incidents.ts';
-import { basesOf, servedBy } from '../stack/parts.ts';
+import { componentDependenciesOf, servedBy } from '../stack/parts.ts';
 import type { Level, Reason } from '../stack/report.ts';
 import { isWritable } from '../stack/writable.ts';
 import { systemNames } from '../systems/by-system.ts';
@@ -14,7 +14,7 @@ import { systemNames } from '../systems/by-system.ts';
  */
 export type Alert = {
   readonly id: string;
-  readonly parts: readonly Part[];
+  readonly parts: readonly StackComponent[];
   readonly from: number;
   /** When the alert was first detected (`noticedAt`) and last evaluated (`seenAt`). */
   readonly noticedAt: number;
@@ -28,7 +28,7 @@ export type Alert = {
   readonly told: Level | null;
   readonly cause: { readonly text: string; readonly by: string | null; readonly at: number } | null;
   readonly members: readonly string[];
-  readonly outages: Readonly<Partial<Record<Part, Outage>>>;
+  readonly outages: Readonly<Partial<Record<StackComponent, Outage>>>;
   /** How many times the problem has occurred. */
   readonly times: number;
   readonly unwellMs: number;
@@ -39,43 +39,43 @@ export type Alert = {
 /** Write downtime. `since` is null while writes are accepted. `lostMs` is the data loss window; null if not measured. */
 type Outage = { readonly since: number | null; readonly longestMs: number; readonly lostMs: number | null };
 
-export type News = { readonly event: 'opened' | 'updated' | 'closed'; readonly alert: Alert };
-export type Seen = Pick<View, 'report' | 'incidents'>;
+export type AlertNotification = { readonly event: 'opened' | 'updated' | 'closed'; readonly alert: Alert };
+export type AlertInput = Pick<StackView, 'report' | 'incidents'>;
 
 /** Delay before notifying, so that knock-on failures can appear and slow responses can arrive. */
 const gatherMs = 5_000;
 /** A problem that recurs within this time continues the same alert. */
 const quietMs = 15_000;
 /** Delay before reporting an improvement: most are soon followed by a full recovery, which is reported instead. */
-const betterMs = 120_000;
+const improvementDelayMs = 120_000;
 /** Shorter ok periods do not count as a recovery: the verdict can be ok briefly while a member starts. */
 const flickerMs = 1_000;
-const mostMembers = 50;
-const mostReasons = 5;
+const maxMembers = 50;
+const maxReasons = 5;
 
 /** Updates the alerts with a new poll and returns them with the notifications that are due. Pure. */
-export function alertsAfter(
+export function updateAlerts(
   before: readonly Alert[],
-  seen: Seen,
+  state: AlertInput,
   now: number,
-): { readonly alerts: readonly Alert[]; readonly news: readonly News[] } {
-  const all = seen.report.verdict.reasons.filter(({ level }) => level !== 'ok');
-  const isBlind = all.length > 0 && all.every(({ system }) => system === 'engine');
+): { readonly alerts: readonly Alert[]; readonly news: readonly AlertNotification[] } {
+  const all = state.report.verdict.reasons.filter(({ level }) => level !== 'ok');
+  const isEngineOnlyProblem = all.length > 0 && all.every(({ system }) => system === 'engine');
   const alerts: Alert[] = [];
-  const news: News[] = [];
+  const news: AlertNotification[] = [];
   // Drop recovered, unsent alerts about slow responses: they are not the start of an incident with a known cause.
-  const hasCause = seen.incidents.some(({ to, cause }) => to === null && cause !== null);
+  const hasCause = state.incidents.some(({ to, cause }) => to === null && cause !== null);
   const kept = hasCause
-    ? before.filter((one) => one.told !== null || one.level !== 'ok' || certainSince(one) !== null)
+    ? before.filter((one) => one.told !== null || one.level !== 'ok' || confirmedSince(one) !== null)
     : before;
-  for (const old of all.reduce((known, { system }) => withPart(known, system, now), kept)) {
-    if (isBlind && !old.parts.includes('engine')) {
-      alerts.push(resumed(old, now));
+  for (const old of all.reduce((known, { system }) => withComponent(known, system, now), kept)) {
+    if (isEngineOnlyProblem && !old.parts.includes('engine')) {
+      alerts.push(resumeAlert(old, now));
       continue;
     }
     const reasons = all.filter(({ system }) => old.parts.includes(system));
-    const alert = withIncidents(withReasons(old, reasons, now), seen);
-    const event = dueOf(alert);
+    const alert = withIncidents(withReasons(old, reasons, now), state);
+    const event = dueNotification(alert);
     const current = event === 'updated' ? { ...alert, peak: alert.level, reasons: textsOf(reasons) } : alert;
     if (event !== null) news.push({ event, alert: current });
     if (event === 'opened' || event === 'updated') alerts.push({ ...current, told: current.peak });
@@ -85,7 +85,7 @@ export function alertsAfter(
 }
 
 /** Returns the alert adjusted for a gap in monitoring that ends at `now`. */
-export const resumed = (alert: Alert, now: number): Alert => ({
+export const resumeAlert = (alert: Alert, now: number): Alert => ({
   ...alert,
   seenAt: now,
   unwatchedMs: alert.unwatchedMs + (alert.level === 'ok' ? 0 : Math.max(0, now - alert.seenAt)),
@@ -94,28 +94,34 @@ export const resumed = (alert: Alert, now: number): Alert => ({
 const isOver = ({ level, levelSince, seenAt }: Alert): boolean => level === 'ok' && seenAt - levelSince >= quietMs;
 
 /** When the alert was confirmed by a cause or an outage; null if it may be nothing more than slow responses. */
-function certainSince({ cause, outages, noticedAt }: Alert): number | null {
+function confirmedSince({ cause, outages, noticedAt }: Alert): number | null {
   if (cause !== null) return Math.max(cause.at, noticedAt);
   return Object.values(outages).some(({ longestMs }) => longestMs > 0) ? noticedAt : null;
 }
 
-function dueOf(alert: Alert): News['event'] | null {
+function dueNotification(alert: Alert): AlertNotification['event'] | null {
   const { told, level, seenAt, levelSince, unwellMs } = alert;
-  if (told === null) return Math.max(unwellMs, seenAt - (certainSince(alert) ?? seenAt)) >= gatherMs ? 'opened' : null;
+  if (told === null)
+    return Math.max(unwellMs, seenAt - (confirmedSince(alert) ?? seenAt)) >= gatherMs ? 'opened' : null;
   if (level === 'ok') return isOver(alert) ? 'closed' : null;
-  return level !== told && seenAt - levelSince >= (ranks[level] > ranks[told] ? gatherMs : betterMs) ? 'updated' : null;
+  return level !== told && seenAt - levelSince >= (levelRanks[level] > levelRanks[told] ? gatherMs : improvementDelayMs)
+    ? 'updated'
+    : null;
 }
 
 /** Adds an unhealthy component to an alert that just began or covers a component it depends on; else opens a new one. */
-function withPart(alerts: readonly Alert[], part: Part, now: number): readonly Alert[] {
+function withComponent(alerts: readonly Alert[], part: StackComponent, now: number): readonly Alert[] {
   if (alerts.some(({ parts }) => parts.includes(part))) return alerts;
-  const host = alerts.find(
+  const relatedAlert = alerts.find(
     ({ parts, told, peak, level }) =>
       (told === null && level !== 'ok') ||
-      parts.some((other) => servedBy(part) === other || (peak === 'down' && basesOf(part).includes(other))),
+      parts.some(
+        (other) => servedBy(part) === other || (peak === 'down' && componentDependenciesOf(part).includes(other)),
+      ),
   );
-  if (host !== undefined) return alerts.map((one) => (one === host ? { ...one, parts: [...one.parts, part] } : one));
-  const begun: Alert = {
+  if (relatedAlert !== undefined)
+    return alerts.map((one) => (one === relatedAlert ? { ...one, parts: [...one.parts, part] } : one));
+  const newAlert: Alert = {
     id: `${part}-${now}`,
     parts: [part],
     from: now,
@@ -133,16 +139,15 @@ function withPart(alerts: readonly Alert[], part: Part, now: number): readonly A
     unwellMs: 0,
     unwatchedMs: 0,
   };
-  return [...alerts, begun];
+  return [...alerts, newAlert];
 }
 
-const textsOf = (reasons: readonly Reason[]): readonly string[] =>
-  reasons.slice(0, mostReasons).map(({ text }) => text);
+const textsOf = (reasons: readonly Reason[]): readonly string[] => reasons.slice(0, maxReasons).map(({ text }) => text);
 
 function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Alert {
-  const level = worst(reasons);
-  const wasWell = alert.level === 'ok';
-  const isPeak = ranks[level] > ranks[alert.peak] || (level === alert.peak && alert.told === null);
+  const level = worstLevelOf(reasons);
+  const wasHealthy = alert.level === 'ok';
+  const isPeak = levelRanks[level] > levelRanks[alert.peak] || (level === alert.peak && alert.told === null);
   return {
     ...alert,
     ...(isPeak ? { peak: level, reasons: textsOf(reasons) } : {}),
@@ -151,12 +156,12 @@ function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Ale
     // If the clock was set back, that must not delay a notification that is due.
     levelSince: level === alert.level ? Math.min(alert.levelSince, now) : now,
     members: [...alert.members, ...reasons.flatMap(({ member }) => member ?? [])],
-    times: alert.times + (wasWell && level !== 'ok' && now - alert.levelSince >= flickerMs ? 1 : 0),
-    unwellMs: alert.unwellMs + (wasWell ? 0 : Math.max(0, now - alert.seenAt)),
+    times: alert.times + (wasHealthy && level !== 'ok' && now - alert.levelSince >= flickerMs ? 1 : 0),
+    unwellMs: alert.unwellMs + (wasHealthy ? 0 : Math.max(0, now - alert.seenAt)),
   };
 }
 
-function withIncidents(alert: Alert, { incidents, report }: Seen): Alert {
+function withIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
   const own = incidents.filter(({ system, to }) => alert.parts.includes(system) && (to ?? Infinity) > alert.noticedAt);
   const first = own.find(({ cause }) => cause !== null && cause.system === undefined);
   // After this process restarts, the first known incident is not the original one, so keep the existing cause.
@@ -172,7 +177,7 @@ function withIncidents(alert: Alert, { incidents, report }: Seen): Alert {
     ...alert,
     ...(first?.cause == null || first.from > latest ? {} : { cause: { ...first.cause, at: first.from } }),
     from: Math.min(alert.from, ...own.map(({ from }) => from)),
-    members: [...new Set([...alert.members, ...own.flatMap(({ affected }) => affected)])].slice(0, mostMembers),
+    members: [...new Set([...alert.members, ...own.flatMap(({ affected }) => affected)])].slice(0, maxMembers),
     outages: Object.fromEntries(outages),
   };
 }

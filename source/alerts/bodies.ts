@@ -1,4 +1,4 @@
-import type { Message } from './message.ts';
+import type { AlertMessage } from './message.ts';
 import type { HttpReceiver } from './receivers.ts';
 
 type Body = { readonly headers: Readonly<Record<string, string>>; readonly text: string };
@@ -9,7 +9,7 @@ const json = (value: unknown): Body => ({
 });
 
 /** Formats a message for each service, so that none of its text is interpreted as markup. */
-export const bodies: Readonly<Record<HttpReceiver['kind'], (message: Message) => Body>> = {
+export const bodyFormatters: Readonly<Record<HttpReceiver['kind'], (message: AlertMessage) => Body>> = {
   webhook: json,
 
   // The body is the message (docs.ntfy.sh/publish). Since ntfy 2.16, it replaces one with the same sequence id.

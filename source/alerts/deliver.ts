@@ -1,16 +1,16 @@
 import { spawn } from 'node:child_process';
 import { type IncomingMessage, request as requestHttp } from 'node:http';
 import { request as requestHttps } from 'node:https';
-import { bodies } from './bodies.ts';
+import { bodyFormatters } from './bodies.ts';
 import { classifyResponse } from './http-failures.ts';
-import type { Message } from './message.ts';
+import type { AlertMessage } from './message.ts';
 import { createProxyAgent, findProxy } from './proxy.ts';
 import type { HttpReceiver, Receiver } from './receivers.ts';
 
 /** A failed delivery. `why` never quotes the receiver's URL or free text from its response. `again` means retryable. */
-export type Failure = { readonly why: string; readonly again: boolean; readonly afterMs?: number };
+export type DeliveryFailure = { readonly why: string; readonly again: boolean; readonly afterMs?: number };
 
-export type Attempt = {
+export type DeliveryOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly deadlineMs: number;
   /** Called when the whole message has been sent but the receiver has not yet accepted or rejected it. */
@@ -18,14 +18,22 @@ export type Attempt = {
 };
 
 /** Makes one delivery attempt. Resolves with null if the receiver accepted the message. */
-export const deliver = (receiver: Receiver, message: Message, attempt: Attempt): Promise<Failure | null> =>
+export const deliver = (
+  receiver: Receiver,
+  message: AlertMessage,
+  attempt: DeliveryOptions,
+): Promise<DeliveryFailure | null> =>
   receiver.kind === 'command' ? run(receiver.command, message, attempt) : post(receiver, message, attempt);
 
 /** Maximum length of an error body to read; all of Slack's error codes are shorter. */
 const maxErrorLength = 100;
 
 /** Posts the message. Reads only the response status and headers, plus the error code in the body for Slack. */
-async function post(receiver: HttpReceiver, message: Message, attempt: Attempt): Promise<Failure | null> {
+async function post(
+  receiver: HttpReceiver,
+  message: AlertMessage,
+  attempt: DeliveryOptions,
+): Promise<DeliveryFailure | null> {
   const { kind, url, headers } = receiver;
   const target = new URL(url);
   const isTls = target.protocol === 'https:';
@@ -34,17 +42,17 @@ async function post(receiver: HttpReceiver, message: Message, attempt: Attempt):
   const done = new AbortController();
   const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, done.signal);
   const route = proxy === null ? '' : ` through the proxy in ${proxy.variable}`;
-  const body = bodies[kind](message);
+  const body = bodyFormatters[kind](message);
   return new Promise((resolve) => {
     const request = (isTls ? requestHttps : requestHttp)(url, {
       method: 'POST',
       agent,
       headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
     });
-    let isHanded = false;
-    let onTimeout = () => end({ why: `no answer within ${attempt.deadlineMs / 1_000} s${route}`, again: !isHanded });
+    let isSent = false;
+    let onTimeout = () => end({ why: `no answer within ${attempt.deadlineMs / 1_000} s${route}`, again: !isSent });
     const timer = setTimeout(() => onTimeout(), attempt.deadlineMs);
-    function end(failure: Failure | null): void {
+    function end(failure: DeliveryFailure | null): void {
       clearTimeout(timer);
       request.destroy();
       done.abort();
@@ -75,14 +83,18 @@ async function post(receiver: HttpReceiver, message: Message, attempt: Attempt):
     request.on('response', onResponse);
     request.end(body.text, () => {
       if (request.destroyed) return;
-      isHanded = true;
+      isSent = true;
       attempt.onHanded();
     });
   });
 }
 
 /** Runs the notify command. The message goes through stdin and environment variables, never the command line. */
-function run(command: string, message: Message, { env, deadlineMs, onHanded }: Attempt): Promise<Failure | null> {
+function run(
+  command: string,
+  message: AlertMessage,
+  { env, deadlineMs, onHanded }: DeliveryOptions,
+): Promise<DeliveryFailure | null> {
   const { event, level, title, text } = message;
   return new Promise((resolve) => {
     const child = spawn(command, {
@@ -95,7 +107,7 @@ function run(command: string, message: Message, { env, deadlineMs, onHanded }: A
       end({ why: `not done within ${deadlineMs / 1_000} s`, again: false });
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
     }, deadlineMs);
-    function end(failure: Failure | null): void {
+    function end(failure: DeliveryFailure | null): void {
       clearTimeout(timer);
       resolve(failure);
     }

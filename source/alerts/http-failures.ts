@@ -1,5 +1,5 @@
 /** Classifies a receiver's HTTP response. The response text is never quoted, because it may contain the secret URL. */
-import type { Failure } from './deliver.ts';
+import type { DeliveryFailure } from './deliver.ts';
 import type { HttpReceiver } from './receivers.ts';
 
 type Kind = HttpReceiver['kind'];
@@ -53,7 +53,7 @@ type Response = {
 };
 
 /** Returns the delivery failure, or null if the message was accepted. */
-export function classifyResponse(kind: Kind, { status, retryAfter, body, route }: Response): Failure | null {
+export function classifyResponse(kind: Kind, { status, retryAfter, body, route }: Response): DeliveryFailure | null {
   if (status < 300) return null;
   // Following a redirect would send the secret header to another URL.
   if (status < 400) return { why: `HTTP ${status}, and redirects are not followed`, again: false };

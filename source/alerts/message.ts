@@ -1,17 +1,17 @@
-import type { Part } from '../base/events.ts';
+import type { StackComponent } from '../base/events.ts';
 import { list } from '../base/format.ts';
-import { span } from '../stack/incident-text.ts';
-import { takerOf } from '../stack/parts.ts';
+import { formatTimeSpan } from '../stack/incident-text.ts';
+import { writerRoleOf } from '../stack/parts.ts';
 import type { Level } from '../stack/report.ts';
-import { clean } from '../text/text.ts';
-import type { News } from './alert.ts';
+import { sanitizeText } from '../text/text.ts';
+import type { AlertNotification } from './alert.ts';
 
 /** The public schema of the webhook body and of the notify command's stdin. README.md documents the fields. */
-export type Message = {
+export type AlertMessage = {
   readonly schema: 1;
   readonly id: string;
   readonly incident: string;
-  readonly event: News['event'];
+  readonly event: AlertNotification['event'];
   readonly at: string;
   readonly stack: string;
   readonly level: Level;
@@ -20,13 +20,13 @@ export type Message = {
   readonly cause: string | null;
   readonly by: string | null;
   readonly reasons: readonly string[];
-  readonly systems: readonly Part[];
+  readonly systems: readonly StackComponent[];
   readonly members: readonly string[];
   readonly from: string;
   readonly to: string | null;
   readonly durationMs: number;
   readonly outages: readonly {
-    readonly system: Part;
+    readonly system: StackComponent;
     readonly ms: number;
     readonly ongoing: boolean;
     readonly lostMs: number | null;
@@ -34,12 +34,12 @@ export type Message = {
   readonly times: number;
   readonly unwatchedMs: number;
 };
-type Facts = Omit<Message, 'title' | 'text'>;
+type Facts = Omit<AlertMessage, 'title' | 'text'>;
 
 const iso = (at: number): string => new Date(at).toISOString();
-const line = (text: string): string => clean(text, 300).toWellFormed();
+const sanitize = (text: string): string => sanitizeText(text, 300).toWellFormed();
 
-export function messageOf({ event, alert }: News, stack: string): Message {
+export function toAlertMessage({ event, alert }: AlertNotification, stack: string): AlertMessage {
   const { cause, seenAt, from } = alert;
   const to = event === 'closed' ? alert.levelSince : null;
   const facts: Facts = {
@@ -48,13 +48,13 @@ export function messageOf({ event, alert }: News, stack: string): Message {
     incident: alert.id,
     event,
     at: iso(seenAt),
-    stack: line(stack),
+    stack: sanitize(stack),
     level: to === null ? alert.peak : 'ok',
-    cause: cause === null ? null : line(cause.text),
-    by: cause?.by == null ? null : line(cause.by),
-    reasons: alert.reasons.map(line),
+    cause: cause === null ? null : sanitize(cause.text),
+    by: cause?.by == null ? null : sanitize(cause.by),
+    reasons: alert.reasons.map(sanitize),
     systems: alert.parts,
-    members: alert.members.map(line),
+    members: alert.members.map(sanitize),
     from: iso(from),
     to: to === null ? null : iso(to),
     durationMs: Math.max(0, Math.round((to ?? seenAt) - from)),
@@ -79,7 +79,7 @@ function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs 
     const why = (event === 'updated' ? null : caused) ?? reason;
     return `${stack}: ${level}${why === undefined ? '' : ` – ${why}`}`;
   }
-  const recovered = `${stack}: ${list(systems)} ok again after ${span(durationMs)}`;
+  const recovered = `${stack}: ${list(systems)} ok again after ${formatTimeSpan(durationMs)}`;
   if (caused !== null) return `${recovered} – ${caused}`;
   return reason === undefined ? recovered : `${recovered} (was: ${headlineOf(reason)})`;
 }
@@ -96,11 +96,14 @@ function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: 
   return [
     ...(event === 'closed' ? [] : reasons.filter((reason) => !title.endsWith(` – ${reason}`))),
     ...outages.map(({ system, ms, ongoing, lostMs }) => {
-      const lost = lostMs === 0 ? ', no acknowledged write lost' : `, the writes of ${span(lostMs ?? 0)} lost`;
-      return `${system}: ${span(ms)} without a ${takerOf(system)}${ongoing ? ' so far' : lostMs === null ? '' : lost}`;
+      const lost =
+        lostMs === 0 ? ', no acknowledged write lost' : `, the writes of ${formatTimeSpan(lostMs ?? 0)} lost`;
+      return `${system}: ${formatTimeSpan(ms)} without a ${writerRoleOf(system)}${ongoing ? ' so far' : lostMs === null ? '' : lost}`;
     }),
     `Began ${from.slice(0, 19).replace('T', ' ')} UTC${members.length === 0 ? '' : `; concerns ${list(members)}`}.`,
     ...(times > 1 ? [`It came ${times} times.`] : []),
-    ...(unwatchedMs > 0 ? [`Nobody watched for ${span(unwatchedMs)}: times may be too long by up to that.`] : []),
+    ...(unwatchedMs > 0
+      ? [`Nobody watched for ${formatTimeSpan(unwatchedMs)}: times may be too long by up to that.`]
+      : []),
   ].join('\n');
 }

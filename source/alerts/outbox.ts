@@ -4,35 +4,35 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
 import { writePrivately } from '../engine/state-dir.ts';
 import type { Alert } from './alert.ts';
-import type { Failure } from './deliver.ts';
-import type { Message } from './message.ts';
+import type { DeliveryFailure } from './deliver.ts';
+import type { AlertMessage } from './message.ts';
 
 /** Alerts and queue share one file, so that a crash cannot leave an alert marked as sent without its queued message. */
-type Kept = { readonly version: 1; readonly alerts: readonly Alert[]; readonly queue: readonly Message[] };
+type OutboxFile = { readonly version: 1; readonly alerts: readonly Alert[]; readonly queue: readonly AlertMessage[] };
 
 export type Outbox = {
   /** The alerts that were open when the previous process exited. */
   readonly left: readonly Alert[];
-  keep(alerts: readonly Alert[], messages: readonly Message[]): void;
+  keep(alerts: readonly Alert[], messages: readonly AlertMessage[]): void;
   close(): Promise<void>;
 };
 
 export type OutboxOptions = {
   readonly path: string;
-  readonly send: (message: Message, onHanded: () => void) => Promise<Failure | null>;
+  readonly send: (message: AlertMessage, onHanded: () => void) => Promise<DeliveryFailure | null>;
   readonly say: (text: string, level: 'info' | 'warning') => void;
 };
 
-const mostQueued = 200;
+const maxQueued = 200;
 const pauseMs = { first: 1_000, most: 30_000, asked: 300_000 };
 /** A rejection arrives faster than this, so a receiver that takes longer is assumed to be processing the message. */
-const workingMs = 250;
+const assumeAcceptedMs = 250;
 
 /** Opens the persistent queue for one receiver. Messages are saved to disk first and then sent oldest first. */
 export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Outbox> {
   let { alerts, queue } = await read(path, say);
   /** The message the receiver is processing. It is left out of the file, so that a crash does not send it twice. */
-  let handed: Message | null = null;
+  let inFlight: AlertMessage | null = null;
   let saved = Promise.resolve();
   let isUnsaved = false;
   let wake = (): void => {};
@@ -40,25 +40,25 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
 
   function save(): Promise<void> {
     saved = saved.then(async () => {
-      const kept: Kept = { version: 1, alerts, queue: queue.filter((one) => one !== handed) };
-      const trouble = await writePrivately(path, JSON.stringify(kept)).then(() => null, toProblem);
+      const contents: OutboxFile = { version: 1, alerts, queue: queue.filter((one) => one !== inFlight) };
+      const problem = await writePrivately(path, JSON.stringify(contents)).then(() => null, toProblem);
       // Keep sending from memory: alerts matter most when the disk is full.
-      if (trouble !== null && !isUnsaved) say(`its queue is kept in memory only: ${trouble.message}`, 'warning');
-      isUnsaved = trouble !== null;
+      if (problem !== null && !isUnsaved) say(`its queue is kept in memory only: ${problem.message}`, 'warning');
+      isUnsaved = problem !== null;
     });
     return saved;
   }
 
-  async function attempt(message: Message): Promise<Failure | null> {
+  async function attempt(message: AlertMessage): Promise<DeliveryFailure | null> {
     let timer: NodeJS.Timeout | undefined;
     const failure = await send(message, () => {
       timer = setTimeout(() => {
-        handed = message;
+        inFlight = message;
         void save();
-      }, workingMs);
+      }, assumeAcceptedMs);
     });
     clearTimeout(timer);
-    handed = null;
+    inFlight = null;
     if (failure?.again !== true) queue = queue.filter((one) => one !== message);
     await save();
     return failure;
@@ -81,8 +81,8 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
       failures = failure?.again ? failures + 1 : 0;
       if (failures === 0) continue;
       const backoffMs = Math.min(pauseMs.most, pauseMs.first * 2 ** (failures - 1));
-      const askedMs = Math.min(pauseMs.asked, failure?.afterMs ?? 0);
-      await sleep(Math.max(backoffMs, askedMs), undefined, { signal }).catch(() => {}); // closed
+      const retryAfterMs = Math.min(pauseMs.asked, failure?.afterMs ?? 0);
+      await sleep(Math.max(backoffMs, retryAfterMs), undefined, { signal }).catch(() => {}); // closed
     }
   }
 
@@ -91,27 +91,27 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
     left: alerts,
     keep(open, messages) {
       const all = [...queue, ...messages];
-      for (const { title } of all.slice(0, -mostQueued)) say(`too many messages wait; dropped: ${title}`, 'warning');
+      for (const { title } of all.slice(0, -maxQueued)) say(`too many messages wait; dropped: ${title}`, 'warning');
       alerts = open;
-      queue = all.slice(-mostQueued);
+      queue = all.slice(-maxQueued);
       void save();
       wake();
     },
     async close() {
       closing.abort();
       wake();
-      await Promise.race([working, sleep(2 * workingMs)]);
+      await Promise.race([working, sleep(2 * assumeAcceptedMs)]);
       await saved;
     },
   };
 }
 
-async function read(path: string, say: OutboxOptions['say']): Promise<Omit<Kept, 'version'>> {
+async function read(path: string, say: OutboxOptions['say']): Promise<Omit<OutboxFile, 'version'>> {
   if (existsSync(path)) {
-    const kept: Partial<Kept> | null = await readFile(path, 'utf8')
+    const contents: Partial<OutboxFile> | null = await readFile(path, 'utf8')
       .then(JSON.parse)
       .catch(() => null);
-    const { version, alerts, queue } = kept ?? {};
+    const { version, alerts, queue } = contents ?? {};
     if (version === 1 && Array.isArray(alerts) && Array.isArray(queue)) return { alerts, queue };
     await rename(path, `${path}.unread`);
     say(`its queue is damaged or of a newer paws-top, and put aside as ${path}.unread`, 'warning');

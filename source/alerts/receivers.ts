@@ -13,29 +13,30 @@ export type HttpReceiver = {
  * Reads a receiver's settings from the environment, or else from `notify` in the project's config file.
  * @throws StackError `usage`; the message never includes the configured value
  */
-export async function receiverOf(
+export async function loadReceiver(
   kind: ReceiverKind,
   env: NodeJS.ProcessEnv,
   fromFile: (kind: ReceiverKind) => Promise<unknown>,
 ): Promise<Receiver> {
   const variable = kind === 'command' ? 'PAWS_NOTIFY_COMMAND' : `PAWS_${kind.toUpperCase()}_URL`;
-  const wrong = (what: string): StackError => new StackError('usage', `--notify ${kind} ${what}`);
-  const said = env[variable] || (await fromFile(kind));
-  if (!said) throw wrong(`needs ${variable}, or notify.${kind} in .paws-top.yaml`);
+  const usageError = (what: string): StackError => new StackError('usage', `--notify ${kind} ${what}`);
+  const configured = env[variable] || (await fromFile(kind));
+  if (!configured) throw usageError(`needs ${variable}, or notify.${kind} in .paws-top.yaml`);
   if (kind === 'command') {
-    if (typeof said !== 'string') throw wrong('takes one line for the shell');
-    return { kind, command: said };
+    if (typeof configured !== 'string') throw usageError('takes one line for the shell');
+    return { kind, command: configured };
   }
-  const { url, header, ...others }: Record<string, unknown> = typeof said === 'object' ? { ...said } : { url: said };
-  if (Object.keys(others).length > 0) throw wrong('takes a URL, or { url, header }');
+  const { url, header, ...others }: Record<string, unknown> =
+    typeof configured === 'object' ? { ...configured } : { url: configured };
+  if (Object.keys(others).length > 0) throw usageError('takes a URL, or { url, header }');
   const parsed = typeof url === 'string' ? URL.parse(url) : null;
   if (parsed === null || !/^https?:$/.test(parsed.protocol))
-    throw wrong('takes a URL that begins with http:// or https://');
-  if (!isDecodable(`${parsed.username}:${parsed.password}`)) throw wrong('takes a % in a password as %25');
+    throw usageError('takes a URL that begins with http:// or https://');
+  if (!isDecodable(`${parsed.username}:${parsed.password}`)) throw usageError('takes a % in a password as %25');
   const line = env[`PAWS_${kind.toUpperCase()}_HEADER`] || header;
   if (!line) return { kind, url: parsed.href, headers: {} };
   const [, name, value] = /^([\w-]+): *([ -~]+)$/.exec(String(line).trim()) ?? [];
-  if (name === undefined || value === undefined) throw wrong('takes a header as "Name: value", one line of ASCII');
+  if (name === undefined || value === undefined) throw usageError('takes a header as "Name: value", one line of ASCII');
   return { kind, url: parsed.href, headers: { [name]: value } };
 }
 

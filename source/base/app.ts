@@ -18,13 +18,13 @@ export type App =
 type Fail = (problem: string, key?: string) => never;
 
 /** Parses a URL, an app object, or a list of either. Calls `fail` with a sentence fragment if the value is invalid. */
-export function appsIn(value: unknown, fail: Fail): readonly App[] {
+export function parseApps(value: unknown, fail: Fail): readonly App[] {
   if (value === undefined || value === null) return [];
-  return (Array.isArray(value) ? value : [value]).map((one: unknown) => appIn(one, fail));
+  return (Array.isArray(value) ? value : [value]).map((one: unknown) => parseApp(one, fail));
 }
 
-function appIn(value: unknown, fail: Fail): App {
-  if (typeof value === 'string') return { url: urlIn(value, fail) };
+function parseApp(value: unknown, fail: Fail): App {
+  if (typeof value === 'string') return { url: parseAppUrl(value, fail) };
   if (typeof value !== 'object' || value === null) return fail('an app is a URL, or has the keys url or command');
   const given = value as Readonly<Record<string, unknown>>;
   const { url, command, method, headers, body, status, text } = given;
@@ -35,9 +35,9 @@ function appIn(value: unknown, fail: Fail): App {
   if (method !== undefined && !/^[a-z-]+$/i.test(String(method)))
     return fail('the method of an app is a word such as POST', 'method');
   return {
-    url: urlIn(url, fail),
+    url: parseAppUrl(url, fail),
     ...(method === undefined ? {} : { method: String(method).toUpperCase() }),
-    ...(headers === undefined ? {} : { headers: namedTexts(headers, fail) }),
+    ...(headers === undefined ? {} : { headers: parseAppHeaders(headers, fail) }),
     ...(body === undefined ? {} : { body: typeof body === 'string' ? body : JSON.stringify(body) }),
     ...(status === undefined ? {} : { status: Number(status) }),
     ...(text === undefined ? {} : { text: String(text) }),
@@ -45,7 +45,7 @@ function appIn(value: unknown, fail: Fail): App {
 }
 
 /** Validates an app's URL. Errors never include the URL, because it may contain a password. */
-function urlIn(text: string, fail: Fail): string {
+function parseAppUrl(text: string, fail: Fail): string {
   const url = URL.parse(text);
   if (url !== null && !isDecodable(`${url.username}:${url.password}`))
     return fail('a % in the password of an app is written %25', 'url');
@@ -63,7 +63,7 @@ function isDecodable(text: string): boolean {
   }
 }
 
-function namedTexts(value: unknown, fail: Fail): Readonly<Record<string, string>> {
+function parseAppHeaders(value: unknown, fail: Fail): Readonly<Record<string, string>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return fail('headers of an app have names');
   const headers = Object.entries(value).map(
     ([name, one]) =>

@@ -1,4 +1,4 @@
-const partMs = 100;
+const tickMs = 100;
 
 /**
  * Calls `done` after `ms` and returns a cancel function. It counts in short ticks, and a delayed tick counts only once,
@@ -8,9 +8,9 @@ export function countdown(ms: number, done: () => void): () => void {
   let left = ms;
   let timer: NodeJS.Timeout;
   const next = () => {
-    const part = Math.min(left, partMs);
-    left -= part;
-    timer = setTimeout(left > 0 ? next : done, part);
+    const tick = Math.min(left, tickMs);
+    left -= tick;
+    timer = setTimeout(left > 0 ? next : done, tick);
   };
   next();
   return () => clearTimeout(timer);

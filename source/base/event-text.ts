@@ -5,7 +5,7 @@ import type { StackEvent } from './events.ts';
  * etcd2`). Empty if that is unknown or already in the text. The result is not sanitised and may contain untrusted
  * names.
  */
-export function whoText({ by, text, subject }: Pick<StackEvent, 'by' | 'text' | 'subject'>): string {
+export function eventAttribution({ by, text, subject }: Pick<StackEvent, 'by' | 'text' | 'subject'>): string {
   if (by === null || by === subject || text.includes(by)) return '';
   return ` · ${by.includes(' ') ? by : `via ${by}`}`;
 }

@@ -1,5 +1,5 @@
 import type { Level } from '../stack/report.ts';
-import type { System } from './topology.ts';
+import type { SystemName } from './topology.ts';
 
 /** A timeline event, either derived from the difference between two snapshots or pushed by a system. */
 export type StackEvent = {
@@ -9,7 +9,7 @@ export type StackEvent = {
   readonly at: number;
   /** When paws-top received the event, epoch ms. */
   readonly seenAt: number;
-  readonly source: System | 'docker' | 'paws-top';
+  readonly source: SystemName | 'docker' | 'paws-top';
   /** The drill or action that caused it (`drill patroni-leader-kill`) or the reporting member; null if unknown. */
   readonly by: string | null;
   /** The affected member or container, or null. */
@@ -19,7 +19,7 @@ export type StackEvent = {
   /** The fact that it states, used to merge duplicates from several sources; null if only one source reports it. */
   readonly fact: Fact | null;
   /** The affected component, such as the system of a container's member. Defaults to `source` if that is a system. */
-  readonly system?: Part | null;
+  readonly system?: StackComponent | null;
   /** The event's role in an incident, if `fact` does not imply it: cause, failure detection or leader election. */
   readonly mark?: 'cause' | 'detected' | 'elected';
   /** The new verdict of the whole stack, if this event changed it. */
@@ -29,7 +29,7 @@ export type StackEvent = {
 };
 
 /** A component with its own health status. */
-export type Part = System | 'containers' | 'engine';
+export type StackComponent = SystemName | 'containers' | 'engine';
 
 /**
  * A topic and its value, such as `patroni.leader` = `patroni2`; a null value means none. Facts deduplicate events: a
@@ -38,7 +38,7 @@ export type Part = System | 'containers' | 'engine';
 export type Fact = { readonly topic: string; readonly value: string | null };
 
 /** An event as emitted by its source. `seenAt` is filled in if omitted; `by` and `fact` default to null. */
-export type Told = Omit<StackEvent, 'id' | 'seenAt' | 'by' | 'fact'> & {
+export type EventInput = Omit<StackEvent, 'id' | 'seenAt' | 'by' | 'fact'> & {
   readonly seenAt?: number;
   readonly by?: string | null;
   readonly fact?: Fact | null;

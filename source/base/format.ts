@@ -95,7 +95,7 @@ const escapes = /\x1b(?:\[[0-?]*[ -/]*[@-~]|\][^\x07\x1b]*(?:\x07|\x1b\\)?|[@-Z\
 const controls = /[\x00-\x1f\x7f-\x9f\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff]/g;
 
 /** Sanitises untrusted text to one line: strips escape sequences and controls; newlines and tabs become spaces. */
-export function plain(text: string): string {
+export function sanitizeLine(text: string): string {
   if (narrow.test(text)) return text;
   return text
     .replace(escapes, '')
@@ -108,17 +108,17 @@ export const width = (text: string): number => (narrow.test(text) ? text.length 
 
 /** Truncates to at most `columns`, ending in `ellipsis` if text was removed. Never splits a character. */
 export function clip(text: string, columns: number, ellipsis = '…'): string {
-  const line = plain(text);
+  const line = sanitizeLine(text);
   if (width(line) <= columns) return line;
-  const room = columns - width(ellipsis);
-  if (room < 0) return '';
-  if (narrow.test(line)) return line.slice(0, room) + ellipsis;
+  const availableColumns = columns - width(ellipsis);
+  if (availableColumns < 0) return '';
+  if (narrow.test(line)) return line.slice(0, availableColumns) + ellipsis;
   segmenter ??= new Intl.Segmenter();
   let kept = '';
   let used = 0;
   for (const { segment } of segmenter.segment(line)) {
     const wide = stringWidth(segment);
-    if (used + wide > room) break;
+    if (used + wide > availableColumns) break;
     kept += segment;
     used += wide;
   }

@@ -1,7 +1,7 @@
-import { elapsed, plain } from './format.ts';
+import { elapsed, sanitizeLine } from './format.ts';
 
 /** The status of the heartbeat writes that paws-top sends once per second. Times are epoch ms. */
-export type Beat = {
+export type HeartbeatState = {
   /** The member that acknowledged the last write. */
   readonly member: string;
   /** When writes stopped being acknowledged; null while they are acknowledged. */
@@ -14,23 +14,23 @@ export type Beat = {
 const downMs = 10_000;
 
 /** Returns how long writes have gone unacknowledged; null if they are acknowledged or the heartbeat is off. */
-const silentMs = (beat: Beat | undefined, at: number): number | null =>
+const silentMs = (beat: HeartbeatState | undefined, at: number): number | null =>
   beat === undefined || beat.since === null ? null : Math.max(0, at - beat.since);
 
 /** Returns the `unwrittenMs` field of a report, which is omitted while writes are acknowledged. */
-export function unwritten(beat: Beat | undefined, at: number): { readonly unwrittenMs?: number } {
+export function unwrittenMsField(beat: HeartbeatState | undefined, at: number): { readonly unwrittenMs?: number } {
   const ms = silentMs(beat, at);
   return ms === null ? {} : { unwrittenMs: ms };
 }
 
 /** Describes a primary that does not acknowledge writes, as text to follow its name; null if it acknowledges them. */
-export function unacknowledged(
-  beat: Beat | undefined,
+export function describeUnacknowledgedWrites(
+  beat: HeartbeatState | undefined,
   at: number,
 ): { readonly level: 'degraded' | 'down'; readonly text: string } | null {
   const ms = silentMs(beat, at);
   if (ms === null) return null;
-  const why = beat?.why == null ? '' : `: ${plain(beat.why)}`;
+  const why = beat?.why == null ? '' : `: ${sanitizeLine(beat.why)}`;
   // Only one write has been sent so far, so there is no duration to report.
   if (ms < 1_000) return { level: 'degraded', text: `does not acknowledge a write${why}` };
   return { level: ms < downMs ? 'degraded' : 'down', text: `has acknowledged no write for ${elapsed(ms)}${why}` };

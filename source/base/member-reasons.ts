@@ -1,19 +1,19 @@
 import type { Level, Reason } from '../stack/report.ts';
-import type { Probed } from '../stack/snapshot.ts';
+import type { ProbedMember } from '../stack/snapshot.ts';
 import { list } from './format.ts';
-import { isComing, type Present, trouble } from './presence.ts';
-import type { System } from './topology.ts';
+import { describeMemberProblem, isStartingOrPending, type MemberWithPresence } from './presence.ts';
+import type { SystemName } from './topology.ts';
 
 /** Creates a verdict reason, optionally about a specific member. */
-export const because = (system: Reason['system'], level: Level, member: string | null, text: string): Reason =>
+export const createReason = (system: Reason['system'], level: Level, member: string | null, text: string): Reason =>
   member === null ? { system, level, text } : { system, member, level, text };
 
 /** Formats a member's name with its role: `patroni2 (leader)`. */
-export const named = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);
+export const nameWithRole = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);
 
 /** Options for describing a system's unresponsive members. */
-export type MemberTalk<M> = {
-  readonly system: System;
+export type MemberReasonOptions<M> = {
+  readonly system: SystemName;
   readonly role: (member: M) => string | null;
   /** True if no member of the system can be read; an unresponsive member is then `unknown` instead of `degraded`. */
   readonly unknown: boolean;
@@ -26,33 +26,35 @@ export type MemberTalk<M> = {
 };
 
 /** Returns one verdict reason for each member that does not respond normally. */
-export function memberReasons<M extends Present<Probed<unknown>>>(
+export function memberReasons<M extends MemberWithPresence<ProbedMember<unknown>>>(
   members: readonly M[],
-  talk: MemberTalk<M>,
+  options: MemberReasonOptions<M>,
 ): readonly Reason[] {
-  let told = talk.canLose === null;
-  const coming = members.filter(isComing);
+  let isToleranceShown = options.canLose === null;
+  const coming = members.filter(isStartingOrPending);
   const answering = members.flatMap((member) => {
     if (coming.includes(member)) return [];
-    const what = trouble(member);
+    const what = describeMemberProblem(member);
     if (what === null) return [];
-    const subject = named(member.name, talk.role(member));
-    const special = talk.special?.(member) ?? null;
+    const subject = nameWithRole(member.name, options.role(member));
+    const special = options.special?.(member) ?? null;
     if (special !== null)
-      return [because(talk.system, special.level, member.name, `${subject} ${what}${special.ending}`)];
-    const open = talk.unknown && member.presence !== 'gone';
-    const says = !told && !open && member.presence !== 'current';
-    told ||= says;
-    const ending = says ? tolerates(talk) : '';
-    return [because(talk.system, open ? 'unknown' : 'degraded', member.name, `${subject} ${what}${ending}`)];
+      return [createReason(options.system, special.level, member.name, `${subject} ${what}${special.ending}`)];
+    const isUnknown = options.unknown && member.presence !== 'gone';
+    const showsTolerance = !isToleranceShown && !isUnknown && member.presence !== 'current';
+    isToleranceShown ||= showsTolerance;
+    const ending = showsTolerance ? toleranceSuffix(options) : '';
+    return [
+      createReason(options.system, isUnknown ? 'unknown' : 'degraded', member.name, `${subject} ${what}${ending}`),
+    ];
   });
-  return [...answering, ...comingReasons(talk.system, coming, talk.unknown)];
+  return [...answering, ...startupReasons(options.system, coming, options.unknown)];
 }
 
 /** Groups members that are starting or not yet polled into one reason each, instead of one per member. */
-function comingReasons(
-  system: System,
-  coming: readonly Present<Probed<unknown>>[],
+function startupReasons(
+  system: SystemName,
+  coming: readonly MemberWithPresence<ProbedMember<unknown>>[],
   unknown: boolean,
 ): readonly Reason[] {
   return (['starting', 'pending'] as const).flatMap((presence) => {
@@ -62,11 +64,11 @@ function comingReasons(
     const does =
       presence === 'starting' ? `${one ? 'is' : 'are'} starting` : `${one ? 'has' : 'have'} not been asked yet`;
     const level = presence === 'pending' || unknown ? 'unknown' : 'degraded';
-    return [because(system, level, one ? (names[0] ?? null) : null, `${list(names)} ${does}`)];
+    return [createReason(system, level, one ? (names[0] ?? null) : null, `${list(names)} ${does}`)];
   });
 }
 
-function tolerates({ several, canLose }: Pick<MemberTalk<unknown>, 'several' | 'canLose'>): string {
-  const [who, does] = several === undefined ? ['the cluster', 'tolerates'] : [several, 'tolerate'];
-  return canLose ? `; ${who} still ${does} ${canLose} more` : `; ${who} ${does} no further loss`;
+function toleranceSuffix({ several, canLose }: Pick<MemberReasonOptions<unknown>, 'several' | 'canLose'>): string {
+  const [subjectText, does] = several === undefined ? ['the cluster', 'tolerates'] : [several, 'tolerate'];
+  return canLose ? `; ${subjectText} still ${does} ${canLose} more` : `; ${subjectText} ${does} no further loss`;
 }

@@ -10,10 +10,10 @@ export function memberAt<M extends Addressed>(members: readonly M[], addressOrNa
     .toLowerCase()
     .replace(/^[a-z][a-z0-9+.-]*:\/\//, '')
     .replace(/\/.*$/, '');
-  return only(members, full) ?? only(members, hostOf(full));
+  return uniqueMatch(members, full) ?? uniqueMatch(members, hostOf(full));
 }
 
-function only<M extends Addressed>(members: readonly M[], wanted: string): M | null {
+function uniqueMatch<M extends Addressed>(members: readonly M[], wanted: string): M | null {
   const found = members.filter((member) => member.name.toLowerCase() === wanted || member.aliases.includes(wanted));
   return found.length === 1 ? (found[0] ?? null) : null;
 }
@@ -26,7 +26,7 @@ export function hostOf(address: string): string {
 }
 
 /** Returns the most frequent non-null value and its count (the first wins a tie); null if there is none. */
-export function mostNamed<T>(values: readonly (T | null)[]): { readonly value: T; readonly votes: number } | null {
+export function mostFrequent<T>(values: readonly (T | null)[]): { readonly value: T; readonly votes: number } | null {
   const votes = new Map<T, number>();
   for (const value of values) {
     if (value !== null) votes.set(value, (votes.get(value) ?? 0) + 1);
@@ -39,7 +39,7 @@ export function mostNamed<T>(values: readonly (T | null)[]): { readonly value: T
 }
 
 /** Returns the largest non-null value; null if there is none. */
-export const highest = (values: readonly (number | null)[]): number | null =>
+export const maxOrNull = (values: readonly (number | null)[]): number | null =>
   values.reduce<number | null>(
     (best, value) => (value !== null && (best === null || value > best) ? value : best),
     null,

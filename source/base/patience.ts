@@ -2,40 +2,41 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
 
 /** At this many runnable processes per core, a response that normally takes a few ms takes about a second. */
-const crowded = 6;
+const overloadPerCore = 6;
 /** Caps the load multiplier, so that a hung member is eventually reported however busy the machine is. */
-const most = 5;
-const lookEveryMs = 500;
+const maxLoadMultiplier = 5;
+const loadSampleIntervalMs = 500;
 
 /** A PostgreSQL login and query take about 8 round trips, so each step of this much latency adds one base timeout. */
 const roundTripStepMs = 125;
 /** Recent round-trip times per remote engine. The shortest is the network latency; others include engine delays. */
 const roundTrips = new Map<string, readonly number[]>();
 
-export function noteRoundTrip(address: string, ms: number): void {
+export function recordRoundTrip(address: string, ms: number): void {
   roundTrips.set(address, [...(roundTrips.get(address) ?? []).slice(-2), ms]);
 }
 
-const farthest = (): number => Math.max(0, ...[...roundTrips.values()].map((trips) => Math.min(...trips)));
+const maxRoundTripMs = (): number => Math.max(0, ...[...roundTrips.values()].map((trips) => Math.min(...trips)));
 
 /** Returns the factor by which timeouts grow because of network latency to a remote engine. */
-export const distance = (): number => Math.min(2 * most, 1 + machine.roundTripMs() / roundTripStepMs);
+export const latencyMultiplier = (): number =>
+  Math.min(2 * maxLoadMultiplier, 1 + machine.roundTripMs() / roundTripStepMs);
 
 /** Sources of CPU load and network latency. Tests of hung members replace them to get fixed timeouts. */
-export const machine = { running: runnable, roundTripMs: farthest };
+export const machine = { running: runnable, roundTripMs: maxRoundTripMs };
 
-let looked = { at: Number.NEGATIVE_INFINITY, patience: 1 };
+let lastSample = { at: Number.NEGATIVE_INFINITY, patience: 1 };
 
 /** Returns the factor by which timeouts are extended now: high CPU load or latency slows down healthy members too. */
-export function patience(): number {
+export function timeoutMultiplier(): number {
   const now = performance.now();
-  if (now - looked.at > lookEveryMs)
-    looked = { at: now, patience: patienceFor(machine.running(), availableParallelism()) };
-  return looked.patience + distance() - 1;
+  if (now - lastSample.at > loadSampleIntervalMs)
+    lastSample = { at: now, patience: loadMultiplierFor(machine.running(), availableParallelism()) };
+  return lastSample.patience + latencyMultiplier() - 1;
 }
 
-export const patienceFor = (running: number, processors: number): number =>
-  Math.min(most, Math.max(1, running / processors / crowded));
+export const loadMultiplierFor = (running: number, processors: number): number =>
+  Math.min(maxLoadMultiplier, Math.max(1, running / processors / overloadPerCore));
 
 /** Runnable processes: the larger of the 1-minute load average and, on Linux, the current count (proc_loadavg(5)). */
 function runnable(): number {

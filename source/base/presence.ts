@@ -1,6 +1,6 @@
 import type { RowReading } from '../stack/report.ts';
-import type { Probed, Snapshot } from '../stack/snapshot.ts';
-import { duration, plain } from './format.ts';
+import type { ProbedMember, Snapshot } from '../stack/snapshot.ts';
+import { duration, sanitizeLine } from './format.ts';
 import { ageMs, type Reading } from './reading.ts';
 import type { Container } from './topology.ts';
 
@@ -13,7 +13,7 @@ import type { Container } from './topology.ts';
 export type Presence = 'current' | 'late' | 'pending' | 'starting' | 'refusing' | 'silent' | 'gone';
 
 /** A member with its container (`behind`) and presence, as input for the verdict rules. */
-export type Present<P extends Probed<unknown>> = P & {
+export type MemberWithPresence<P extends ProbedMember<unknown>> = P & {
   readonly behind: Container | null;
   readonly presence: Presence;
   /** The member's current or recent status; null if it is too old to be trusted. */
@@ -22,13 +22,16 @@ export type Present<P extends Probed<unknown>> = P & {
 };
 
 /** Joins members with their containers and determines the presence of each. */
-export function seeAll<P extends Probed<unknown>>(members: readonly P[], snapshot: Snapshot): readonly Present<P>[] {
+export function withPresence<P extends ProbedMember<unknown>>(
+  members: readonly P[],
+  snapshot: Snapshot,
+): readonly MemberWithPresence<P>[] {
   const byContainer = new Map(snapshot.containers.map((row) => [row.name, row]));
   return members.map((member) => {
     const behind = byContainer.get(member.container) ?? null;
     const presence = presenceOf(member.reading, behind);
-    const counts = presence === 'current' || presence === 'late';
-    const claim = (counts ? member.reading.value : null) as Present<P>['claim'];
+    const isTrusted = presence === 'current' || presence === 'late';
+    const claim = (isTrusted ? member.reading.value : null) as MemberWithPresence<P>['claim'];
     return { ...member, behind, presence, claim, silentMs: ageMs(member.reading, snapshot.at) };
   });
 }
@@ -45,15 +48,15 @@ export function presenceOf(reading: Reading<unknown>, behind: Container | null):
 }
 
 /** Whether the member is known to be down: its container is not running or it refuses connections. */
-export const isOut = (member: { readonly presence: Presence }): boolean =>
+export const isKnownDown = (member: { readonly presence: Presence }): boolean =>
   member.presence === 'gone' || member.presence === 'refusing';
 
 /** Whether the member is not expected to respond yet, because it is starting or has not been polled. */
-export const isComing = (member: { readonly presence: Presence }): boolean =>
+export const isStartingOrPending = (member: { readonly presence: Presence }): boolean =>
   member.presence === 'starting' || member.presence === 'pending';
 
 /** Describes a member's problem, as text to follow its name; null if it is healthy. */
-export function trouble(member: Present<Probed<unknown>>): string | null {
+export function describeMemberProblem(member: MemberWithPresence<ProbedMember<unknown>>): string | null {
   switch (member.presence) {
     case 'current':
       return member.behind?.health === 'unhealthy' ? 'answers, but its health check fails' : null;
@@ -62,24 +65,24 @@ export function trouble(member: Present<Probed<unknown>>): string | null {
     case 'starting':
       return 'is starting';
     case 'gone':
-      return containerTrouble(member.behind);
+      return describeContainerProblem(member.behind);
     case 'late':
       return `has not answered for ${duration(member.silentMs)}`;
     case 'refusing':
       return member.reading.problem?.kind === 'closed' ? 'closes connections without an answer' : 'refuses connections';
     case 'silent':
-      return silence(member.reading, member.silentMs);
+      return describeUnresponsive(member.reading, member.silentMs);
   }
 }
 
 /** Text to follow the name of a member that requires a password when none was discovered. */
-export const noneFound = 'asks for a password, and none was found';
+export const passwordNotFoundText = 'asks for a password, and none was found';
 
-function silence(reading: Reading<unknown>, silentMs: number | null): string {
-  const message = plain(reading.problem?.message ?? '');
+function describeUnresponsive(reading: Reading<unknown>, silentMs: number | null): string {
+  const message = sanitizeLine(reading.problem?.message ?? '');
   switch (reading.problem?.kind) {
     case 'unauthorized':
-      return message.endsWith(noneFound) ? noneFound : `rejects our credentials: ${message}`;
+      return message.endsWith(passwordNotFoundText) ? passwordNotFoundText : `rejects our credentials: ${message}`;
     case 'garbage':
       return `answers what cannot be read: ${message}`;
     case 'unreachable':
@@ -95,7 +98,7 @@ function silence(reading: Reading<unknown>, silentMs: number | null): string {
 }
 
 /** Describes why a container is not running, as text to follow its name. */
-export function containerTrouble(behind: Container | null): string {
+export function describeContainerProblem(behind: Container | null): string {
   const exit = behind?.exitCode == null ? '' : ` (exit ${behind.exitCode})`;
   switch (behind?.state) {
     case 'exited':
@@ -118,7 +121,7 @@ export function containerTrouble(behind: Container | null): string {
 }
 
 /** Returns the fields that all rows of a system's member table have in common. */
-export function rowReading(member: Present<Probed<unknown>>, now: number): RowReading {
+export function rowReading(member: MemberWithPresence<ProbedMember<unknown>>, now: number): RowReading {
   const error = rowError(member.reading, member.behind, now);
   return {
     name: member.name,
@@ -138,6 +141,6 @@ export function rowError(reading: Reading<unknown>, behind: Container | null, no
     const ago = behind.finishedAt == null ? '' : ` ${duration(now - behind.finishedAt)} ago`;
     return `container ${behind.state === 'missing' ? 'is missing' : `${behind.state}${code}${ago}`}`;
   }
-  if (reading.problem !== null) return plain(reading.problem.message);
+  if (reading.problem !== null) return sanitizeLine(reading.problem.message);
   return reading.at === null ? 'not asked yet' : 'the answer is late';
 }

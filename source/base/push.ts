@@ -1,10 +1,10 @@
-import type { Told } from './events.ts';
+import type { EventInput } from './events.ts';
 
 /**
  * A notification that a system pushes through an etcd watch or a Sentinel channel, used for the timeline and for drill
  * timing. `detected`: the loss of the leader was noticed. `elected`: a new leader was chosen.
  */
-export type Push = {
+export type PushNotification = {
   readonly kind: 'detected' | 'elected' | 'note';
   /** The system whose leader the notification is about. */
   readonly system: string;
@@ -18,5 +18,5 @@ export type Push = {
   /** Set if the notification was received late: the change happened after this time, monotonic ms. */
   readonly lateSince?: number;
   /** The timeline event; null if it is only used for timing. `at` is the source's timestamp, if any, in epoch ms. */
-  readonly event: (Omit<Told, 'at' | 'seenAt'> & { readonly at?: number }) | null;
+  readonly event: (Omit<EventInput, 'at' | 'seenAt'> & { readonly at?: number }) | null;
 };

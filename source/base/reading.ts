@@ -22,7 +22,7 @@ export type Reading<T> = {
 export const neverRead: Reading<never> = { status: 'absent', value: null, at: null, tookMs: null, problem: null };
 
 /** The probe results kept for a member between polls. The status is derived from them and the current time. */
-export type Attempts<T> = {
+export type ProbeHistory<T> = {
   readonly value: T | null;
   readonly at: number | null;
   readonly tookMs: number | null;
@@ -37,11 +37,11 @@ const failedAfter = 2.5;
  * Derives a reading's status from its age: ok up to 1.5 intervals, stale up to 2.5, then failed. Any error other than a
  * timeout fails it immediately, since waiting would not help. A hung probe makes the reading stale by age alone.
  */
-export function judge<T>(attempts: Attempts<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
+export function toReading<T>(attempts: ProbeHistory<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
   return { ...attempts, status: present ? statusOf(attempts, now, intervalMs) : 'absent' };
 }
 
-function statusOf(attempts: Attempts<unknown>, now: number, intervalMs: number): ReadingStatus {
+function statusOf(attempts: ProbeHistory<unknown>, now: number, intervalMs: number): ReadingStatus {
   const { at, problem } = attempts;
   if (at === null) return problem === null ? 'stale' : 'failed';
   if (problem !== null && problem.kind !== 'timeout') return 'failed';
@@ -52,7 +52,7 @@ function statusOf(attempts: Attempts<unknown>, now: number, intervalMs: number):
 }
 
 /** Returns when the status will next change if no response arrives, epoch ms; null if it will not change. */
-export function nextChange({ at }: Attempts<unknown>, now: number, intervalMs: number): number | null {
+export function nextStatusChangeAt({ at }: ProbeHistory<unknown>, now: number, intervalMs: number): number | null {
   if (at === null) return null;
   const change = [staleAfter, failedAfter].find((limit) => now - at <= limit * intervalMs);
   return change === undefined ? null : at + change * intervalMs + 1;
@@ -67,12 +67,12 @@ export function ageMs(reading: Reading<unknown>, now: number): number | null {
  * Keeps the items that were read at about the same time, so that a response from before a failover does not conflict
  * with one from after it. Drops responses received more than half an interval before the newest request was sent.
  */
-export function atOnce<T>(
+export function filterContemporaneous<T>(
   items: readonly T[],
   readingOf: (item: T) => Reading<unknown>,
   intervalMs: number,
 ): readonly T[] {
-  const asked = (item: T) => (readingOf(item).at ?? 0) - (readingOf(item).tookMs ?? 0);
-  const newest = Math.max(...items.map(asked));
+  const requestedAt = (item: T) => (readingOf(item).at ?? 0) - (readingOf(item).tookMs ?? 0);
+  const newest = Math.max(...items.map(requestedAt));
   return items.filter((item) => (readingOf(item).at ?? 0) >= newest - intervalMs / 2);
 }

@@ -3,7 +3,7 @@
 export const majorityOf = (size: number): number => Math.floor(size / 2) + 1;
 
 /** Returns how many votes can be lost before fewer than `needed` remain. */
-export const spare = (healthy: number, needed: number): number => Math.max(0, healthy - needed);
+export const spareVotes = (healthy: number, needed: number): number => Math.max(0, healthy - needed);
 
 /** The parsed value of `synchronous_standby_names` (see the PostgreSQL documentation of that setting). */
 export type SyncNames = {

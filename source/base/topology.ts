@@ -1,10 +1,10 @@
 import type { systems } from '../systems/systems.ts';
 
 /** The identifier of a monitored system; each system has its own verdict. */
-export type System = keyof typeof systems;
+export type SystemName = keyof typeof systems;
 
 /** The role of a container; `backend` is the bundled sample application, and null is anything unrecognised. */
-export type ContainerRole = System | 'backend' | null;
+export type ContainerRole = SystemName | 'backend' | null;
 
 /** The container label that sets the role explicitly. A value that is not a known role means that it has no role. */
 export const systemLabel = 'paws-top.system';
@@ -46,11 +46,11 @@ export type Container = {
   readonly network?: string;
   /** The host that runs the container; set only in multi-host stacks. */
   readonly host?: string;
-  readonly notice?: Notice;
+  readonly notice?: ContainerNotice;
 };
 
 /** A problem with a container, as reported by its orchestrator. */
-export type Notice = { readonly level: 'degraded' | 'unknown'; readonly text: string };
+export type ContainerNotice = { readonly level: 'degraded' | 'unknown'; readonly text: string };
 
 /** Qualifies a name with its host, since several hosts may use the same name. Container names cannot contain `@`. */
 export const atHost = (name: string, host: string): string => `${name}@${host}`;
@@ -64,7 +64,7 @@ export const withoutHost = (name: string): string => name.replace(/@.*/, '');
 export type Member = {
   /** Unique within its system: the Compose service, the replica name (`redis-2`), or else the container name. */
   readonly name: string;
-  readonly system: System;
+  readonly system: SystemName;
   /** Name of the member's container. */
   readonly container: string;
   /** All names and addresses by which peers may refer to it, in lower case: hostname, aliases, IPs, configured name. */
@@ -75,7 +75,7 @@ export type Member = {
 };
 
 /** The stack's dashboard server and its port on localhost. */
-export type Graphs = { readonly by: 'grafana' | 'prometheus'; readonly port: number };
+export type DashboardServer = { readonly by: 'grafana' | 'prometheus'; readonly port: number };
 
 export type Topology = {
   /** Compose project, or the name of the only container group watched. */
@@ -84,7 +84,7 @@ export type Topology = {
   readonly profile: string | null;
   readonly containers: readonly Container[];
   readonly members: readonly Member[];
-  readonly graphs?: Graphs;
+  readonly graphs?: DashboardServer;
 };
 
 /** How a member is reached: its published port, its container's address, either of them over ssh, or an exec in the container. */

@@ -4,7 +4,7 @@
  */
 
 /** etcd 3.4–3.6, from Maintenance.Status, Cluster.MemberList and Maintenance.Alarm (etcd api/etcdserverpb/rpc.proto). */
-export type EtcdClaim = {
+export type EtcdProbeResult = {
   /** Hex, as etcdctl prints it. */
   readonly memberId: string;
   /** The leader's id according to this member, hex; null if it knows of no leader. */
@@ -34,7 +34,7 @@ export type EtcdPeer = {
 };
 
 /** Patroni 3 and 4, from GET /patroni, /cluster and /history (patroni docs/rest_api.rst). */
-export type PatroniClaim = {
+export type PatroniProbeResult = {
   /** Patroni's own name for the member. */
   readonly name: string;
   readonly scope: string;
@@ -66,7 +66,7 @@ export type PatroniClaim = {
     readonly address: string | null;
   }[];
   readonly cluster: PatroniCluster | null;
-  readonly history: readonly PatroniSwitch[] | null;
+  readonly history: readonly PatroniHistoryEntry[] | null;
   /** From GET /config (docs/dynamic_configuration.rst), with defaults filled in; null if it could not be fetched. */
   readonly settings: PatroniSettings | null;
 };
@@ -104,7 +104,7 @@ export type PatroniCluster = {
 };
 
 /** One entry of Patroni's history: the timeline that ended, the reason, the time and the new leader. */
-export type PatroniSwitch = {
+export type PatroniHistoryEntry = {
   readonly timeline: number;
   readonly reason: string;
   readonly at: number | null;
@@ -112,11 +112,11 @@ export type PatroniSwitch = {
 };
 
 /** A PostgreSQL client. Older recordings have no address. */
-export type Caller = { readonly application: string; readonly address?: string };
-export type Holder = Caller & { readonly pid: number; readonly state: string; readonly ms: number };
+export type PostgresCaller = { readonly application: string; readonly address?: string };
+export type BlockingSession = PostgresCaller & { readonly pid: number; readonly state: string; readonly ms: number };
 
 /** PostgreSQL 12–18, from one query per poll. */
-export type PostgresClaim = {
+export type PostgresProbeResult = {
   readonly inRecovery: boolean;
   readonly readOnly: boolean;
   readonly version: string;
@@ -134,12 +134,15 @@ export type PostgresClaim = {
     readonly locks?: {
       readonly sessions: number;
       readonly ms: number;
-      readonly by: Holder | null;
+      readonly by: BlockingSession | null;
     };
     /** The oldest transaction that blocks vacuum; `ms` is how long it has been open. */
-    readonly old?: Holder;
+    readonly old?: BlockingSession;
     /** Connections are (nearly) exhausted: `of` is the limit for ordinary roles, `by` lists the heaviest clients. */
-    readonly crowded?: { readonly of: number; readonly by: readonly (Caller & { readonly connections: number })[] };
+    readonly crowded?: {
+      readonly of: number;
+      readonly by: readonly (PostgresCaller & { readonly connections: number })[];
+    };
     /** No connection slot is free for an ordinary role. */
     readonly full?: true;
   };
@@ -171,7 +174,7 @@ export type PostgresClaim = {
 };
 
 /** Redis 6–8, from INFO. */
-export type RedisClaim = {
+export type RedisProbeResult = {
   readonly version: string;
   readonly runId: string;
   /** The role as Redis names it. */
@@ -226,7 +229,7 @@ export type RedisCluster = {
 };
 
 /** One Sentinel's view, from SENTINEL MASTERS, REPLICAS, SENTINELS, CKQUORUM and INFO sentinel. */
-export type SentinelClaim = {
+export type SentinelProbeResult = {
   readonly myId: string;
   readonly tilt: boolean;
   readonly masters: readonly SentinelMaster[];
@@ -253,7 +256,7 @@ export type SentinelMaster = {
 export type SentinelPeer = { readonly address: string; readonly flags: readonly string[]; readonly sdown: boolean };
 
 /** A container's resource usage, sampled from cgroup and /proc, or from the engine. */
-export type UsageClaim = {
+export type ResourceUsageSample = {
   /** 100 = one core; null on the first sample. */
   readonly cpuPercent: number | null;
   /** Excludes reclaimable page cache, as `docker stats` does. */

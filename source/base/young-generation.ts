@@ -9,13 +9,13 @@ const size = (): number =>
  * slower.
  */
 export function holdYoungGeneration(): void {
-  const enough = size(); // the size reached during startup
+  const targetSize = size(); // the size reached during startup
   let factor = 2;
-  const look = (): void => {
-    const wanted = size() < enough ? 2 : 1;
+  const adjustGrowth = (): void => {
+    const wanted = size() < targetSize ? 2 : 1;
     if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
     factor = wanted;
   };
-  look();
-  setInterval(look, 1_000).unref();
+  adjustGrowth();
+  setInterval(adjustGrowth, 1_000).unref();
 }

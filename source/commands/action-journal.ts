@@ -1,14 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../base/errors.ts';
-import { startDeadMan } from '../drills/journal/dead-man.ts';
+import { startWatchdog } from '../drills/journal/dead-man.ts';
 import { type HealOptions, healJournals, isLeftBehind } from '../drills/journal/heal.ts';
 import { isOnEngine, openJournal } from '../drills/journal/journal.ts';
-import { holderOf, type Lock, tryLock } from '../drills/journal/lock.ts';
+import { type FileLock, lockHolderOf, tryLock } from '../drills/journal/lock.ts';
 import { thisProcess } from '../drills/journal/owner.ts';
-import { keepingIn, stackDir } from '../engine/state-dir.ts';
+import { stackDir, withStateDir } from '../engine/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
-import type { ActionMeans } from '../systems/kit/types.ts';
+import type { ActionDependencies } from '../systems/kit/types.ts';
 
 /**
  * Records an action's temporary changes in the fault journal. An action holds the same lock as drills, so only one
@@ -31,14 +31,14 @@ export function openActionJournal({
   readonly engine: string;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
-} & Pick<HealOptions, 'connect' | 'mend'>): Pick<ActionMeans, 'unsettled' | 'settle' | 'keep'> {
+} & Pick<HealOptions, 'connect' | 'mend'>): Pick<ActionDependencies, 'unsettled' | 'settle' | 'keep'> {
   const journal = openJournal({ env, project });
   const folder = join(stackDir(env, project), 'drilling');
-  let held: Promise<Lock> | null = null;
+  let held: Promise<FileLock> | null = null;
   let users = 0;
-  const own = new Set<string>();
+  const ownEntryIds = new Set<string>();
 
-  async function leave(): Promise<void> {
+  async function releaseLock(): Promise<void> {
     users -= 1;
     if (users > 0) return;
     const lock = held;
@@ -49,56 +49,56 @@ export function openActionJournal({
   return {
     async unsettled() {
       const { entries, unreadable } = await journal.list();
-      const holder = await holderOf(folder);
+      const holder = await lockHolderOf(folder);
       // Entries left by a finished action do not block the next action, which undoes them itself.
       const open = entries.filter(
         (entry) =>
           isOnEngine(env, entry, engine) &&
           (entry.drill !== action || (entry.owner.pid === holder?.pid && entry.failure === undefined)),
       );
-      const told = open.map(async (entry) =>
+      const messages = open.map(async (entry) =>
         (await isLeftBehind(entry, Date.now()))
           ? `a fault is still in the journal (${entry.what}): run paws-top heal`
           : `process ${entry.owner.pid} is at it (${entry.what}): wait until it is done`,
       );
       const known = users > 0 || open.some(({ owner }) => owner.pid === holder?.pid);
       return [
-        ...(await Promise.all(told)),
+        ...(await Promise.all(messages)),
         ...(holder === null || known ? [] : [`process ${holder.pid} runs a drill: wait until it is done`]),
         ...unreadable,
       ];
     },
     async settle() {
-      if (users === 0 && (await holderOf(folder)) !== null) return; // `keep` reports the process that holds the lock
-      const isLeft = (entry: JournalEntry): boolean =>
-        entry.drill === action && !own.has(entry.id) && isOnEngine(env, entry, engine);
+      if (users === 0 && (await lockHolderOf(folder)) !== null) return; // `keep` reports the process that holds the lock
+      const isLeftover = (entry: JournalEntry): boolean =>
+        entry.drill === action && !ownEntryIds.has(entry.id) && isOnEngine(env, entry, engine);
       await healJournals({
         ...healing,
         env,
         journals: [journal],
-        which: isLeft,
+        which: isLeftover,
         now: Date.now,
         say: () => {},
         hurried: true,
       }).catch(async (error: unknown) => {
-        const left = (await journal.list()).entries.filter(isLeft).flatMap(({ undo }) => undo);
+        const left = (await journal.list()).entries.filter(isLeftover).flatMap(({ undo }) => undo);
         if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
         // Use the error kind of a member that does not respond yet, so that callers may retry.
         throw new StackError('unreachable', toProblem(error).message, { cause: error });
       });
     },
-    async keep(what, undo, { maxMs = keptMs } = {}) {
+    async keep(what, undo, { maxMs = defaultMaxMs } = {}) {
       users += 1;
-      held ??= take(folder);
+      held ??= acquireLock(folder);
       try {
         await held;
         const owner = await thisProcess();
         if (undo.length > 0) {
-          await startDeadMan({ order: { project, owner }, argv: [...program, 'heal', '--dead-man'], env });
+          await startWatchdog({ order: { project, owner }, argv: [...program, 'heal', '--dead-man'], env });
         }
         const id = `action-${Date.now()}-${randomBytes(3).toString('hex')}`;
         const now = Date.now();
-        own.add(id);
+        ownEntryIds.add(id);
         const entry: JournalEntry = {
           schema: 1,
           id,
@@ -118,12 +118,12 @@ export function openActionJournal({
             if (left) await journal.noteFailure(entry, 'the action could not undo it');
             else await journal.remove(id);
           } finally {
-            own.delete(id);
-            await leave();
+            ownEntryIds.delete(id);
+            await releaseLock();
           }
         };
       } catch (error) {
-        await leave();
+        await releaseLock();
         throw error;
       }
     },
@@ -132,10 +132,10 @@ export function openActionJournal({
 
 const action = 'action';
 /** Far longer than any action takes. Until then, this process is responsible for the undo as long as it is alive. */
-const keptMs = 3_600_000;
+const defaultMaxMs = 3_600_000;
 
-async function take(folder: string): Promise<Lock> {
-  const lock = await keepingIn(folder, () => tryLock(folder));
+async function acquireLock(folder: string): Promise<FileLock> {
+  const lock = await withStateDir(folder, () => tryLock(folder));
   if ('release' in lock) return lock;
   throw new StackError(
     'precondition',

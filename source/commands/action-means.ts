@@ -1,17 +1,22 @@
 import { StackError } from '../base/errors.ts';
-import { type ComposeProject, composeOf, findCompose, openComposeProject } from '../engine/compose/compose.ts';
-import { filesBehind } from '../engine/compose/compose-files.ts';
+import {
+  type ComposeProject,
+  createComposeRunner,
+  findCompose,
+  openComposeProject,
+} from '../engine/compose/compose.ts';
+import { composeFilesFromLabels } from '../engine/compose/compose-files.ts';
 import { connectEngine } from '../engine/connect.ts';
 import { engineTools } from '../engine/setup/setup.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { survey } from '../systems/find/survey.ts';
-import type { Watch } from '../systems/kit/drills/types.ts';
-import type { ActionMeans } from '../systems/kit/types.ts';
+import type { DrillMonitor } from '../systems/kit/drills/types.ts';
+import type { ActionDependencies } from '../systems/kit/types.ts';
 import { openActionJournal } from './action-journal.ts';
-import { healingMeans } from './stack/healing.ts';
-import { waysOf } from './ways-of.ts';
+import { createHealDependencies } from './stack/healing.ts';
+import { filterConnectionsByCluster } from './ways-of.ts';
 
-export type ActionMeansOptions = {
+export type ActionDependenciesOptions = {
   /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
@@ -23,32 +28,36 @@ export type ActionMeansOptions = {
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
   /** Opens the monitor; `close` stops it. */
-  readonly openWatch: () => Promise<Watch>;
+  readonly openWatch: () => Promise<DrillMonitor>;
 };
 
 /** Opens a new engine connection and monitor, and returns the dependencies that actions need. */
-export async function openActionMeans(
-  options: ActionMeansOptions,
-): Promise<{ readonly means: ActionMeans; readonly close: () => Promise<void> }> {
+export async function openActionDependencies(
+  options: ActionDependenciesOptions,
+): Promise<{ readonly means: ActionDependencies; readonly close: () => Promise<void> }> {
   const { host, env, project, cluster, openWatch, program } = options;
   const engine = await connectEngine({ host, env });
   const watch = await openWatch();
   const { cli, run } = engineTools(engine, { env });
   const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
 
-  const means: ActionMeans = {
+  const means: ActionDependencies = {
     engine,
     env,
     project,
     cli,
     access: async () =>
-      waysOf(cluster, (await survey(engine, await engine.list(), { project })).access, watch.latest()),
+      filterConnectionsByCluster(
+        cluster,
+        (await survey(engine, await engine.list(), { project })).access,
+        watch.latest(),
+      ),
     containers,
     seen: () => watch.latest(),
     async until(fulfilled, { deadlineMs, what, signal }) {
-      const seen = await watch.until(fulfilled, deadlineMs, signal);
-      if (seen === null) throw new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`);
-      return seen;
+      const state = await watch.until(fulfilled, deadlineMs, signal);
+      if (state === null) throw new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`);
+      return state;
     },
     async compose() {
       const found = await findCompose(run);
@@ -57,10 +66,13 @@ export async function openActionMeans(
           'precondition',
           'there is no Compose v2 here, which makes and starts containers: install it (docker-compose-plugin)',
         );
-      const file = await composeProject(options, await containers());
-      return { project: file, with: (profiles) => composeOf(run, { ...found, project: file, env, profiles }) };
+      const file = await resolveComposeProject(options, await containers());
+      return {
+        project: file,
+        with: (profiles) => createComposeRunner(run, { ...found, project: file, env, profiles }),
+      };
     },
-    ...openActionJournal({ env, project, host, engine: engine.address, program, ...healingMeans(env) }),
+    ...openActionJournal({ env, project, host, engine: engine.address, program, ...createHealDependencies(env) }),
   };
   return {
     means,
@@ -72,15 +84,15 @@ export async function openActionMeans(
 }
 
 /** Opens the given compose file, else the files in the containers' labels, else the shipped one. @throws StackError */
-export async function composeProject(
-  { composeFile, env, project }: Pick<ActionMeansOptions, 'composeFile' | 'env' | 'project'>,
+export async function resolveComposeProject(
+  { composeFile, env, project }: Pick<ActionDependenciesOptions, 'composeFile' | 'env' | 'project'>,
   [container]: readonly ContainerDetails[],
 ): Promise<ComposeProject> {
   if (container?.labels['com.docker.swarm.task.name'] !== undefined) {
     throw new StackError('precondition', `"${project}" is a stack of Swarm, which Compose cannot change`);
   }
   if (composeFile !== null || container === undefined) return openComposeProject({ project, env, composeFile });
-  const files = filesBehind(container.labels);
+  const files = composeFilesFromLabels(container.labels);
   if (files === null) {
     throw new StackError('precondition', `the containers of "${project}" do not say which compose file made them`);
   }

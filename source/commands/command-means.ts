@@ -1,11 +1,11 @@
 /** The dependencies passed to a command that changes or inspects the stack. */
 import type { Monitor } from '../monitor/types.ts';
-import type { Watch } from '../systems/kit/drills/types.ts';
+import type { DrillMonitor } from '../systems/kit/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
 import type { Flags } from './flags.ts';
-import type { Output } from './stack/progress.ts';
+import type { ProgressOutput } from './stack/progress.ts';
 
-export type CommandMeans = {
+export type CommandDependencies = {
   readonly flags: Flags;
   readonly words: readonly string[];
   readonly env: NodeJS.ProcessEnv;
@@ -19,13 +19,13 @@ export type CommandMeans = {
    * flags) that polls twice as often as the UI.
    */
   readonly openMonitor: (pushes: boolean) => Promise<Monitor>;
-  readonly openWatch: (project?: string) => Promise<Watch>;
+  readonly openWatch: (project?: string) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {
     readonly write: (text: string) => Promise<void>;
     /** For streaming output that continues until the reader closes it. */
     readonly stream: NodeJS.WritableStream;
   };
-  readonly stderr: Output;
+  readonly stderr: ProgressOutput;
   /** Whether stderr supports colour. */
   readonly color: boolean;
   /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error with `--read-only`. */

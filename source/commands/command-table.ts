@@ -1,14 +1,14 @@
-import { type Fill, type FlagWords, receiverKinds, shells } from './flag-table.ts';
+import { type CompletionSource, type FlagSpec, receiverKinds, shells } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 
-export type Command = {
+export type CommandSpec = {
   /** The positional arguments as shown in help (`words`), and their maximum number (`most`). */
   readonly words: string;
   readonly most: number;
-  readonly fill?: Fill;
+  readonly fill?: CompletionSource;
   readonly flags: readonly (keyof Flags)[];
   /** Overrides for flags that have a different meaning in this command. */
-  readonly own?: Partial<Record<keyof Flags, Partial<FlagWords>>>;
+  readonly own?: Partial<Record<keyof Flags, Partial<FlagSpec>>>;
   /** A short summary for the command list. */
   readonly does: string;
   /** Further help text, one paragraph per entry. */
@@ -18,11 +18,11 @@ export type Command = {
   readonly examples: readonly string[];
 };
 
-const changing = { 0: 'done', 1: 'failed', 69: 'no engine', 130: 'interrupted' } as const;
-const verdicts = { 0: 'ok', 1: 'degraded', 2: 'down', 3: 'unknown' } as const;
+const mutatingExitCodes = { 0: 'done', 1: 'failed', 69: 'no engine', 130: 'interrupted' } as const;
+const verdictExitCodes = { 0: 'ok', 1: 'degraded', 2: 'down', 3: 'unknown' } as const;
 
 /** All subcommands. Help, the reference page, completions and usage errors are generated from this table. */
-export const commands: Readonly<Record<string, Command>> = {
+export const commands: Readonly<Record<string, CommandSpec>> = {
   up: {
     words: '[PROFILE]',
     most: 1,
@@ -32,7 +32,7 @@ export const commands: Readonly<Record<string, Command>> = {
     more: [
       'PROFILE is minimal, backend, full (the default) or proxy. The command is safe to repeat, and continues where an interrupted run stopped. Use --compose-file to start your own stack.',
     ],
-    exits: changing,
+    exits: mutatingExitCodes,
     examples: ['paws-top up', 'paws-top up minimal --observe', 'paws-top up --compose-file shop/compose.yaml'],
   },
   down: {
@@ -41,7 +41,7 @@ export const commands: Readonly<Record<string, Command>> = {
     flags: ['volumes', 'swarm'],
     does: 'stop the stack and remove its containers',
     more: ['Leaders first move to the members that are in every profile, so that the next start is quick.'],
-    exits: changing,
+    exits: mutatingExitCodes,
     examples: ['paws-top down', 'paws-top down --volumes'],
   },
   profile: {
@@ -53,7 +53,7 @@ export const commands: Readonly<Record<string, Command>> = {
     more: [
       'Prints the plan, asks for confirmation, and moves leaders before it stops members. If it is interrupted, run it again to continue.',
     ],
-    exits: changing,
+    exits: mutatingExitCodes,
     examples: ['paws-top profile minimal --dry-run', 'paws-top profile full --yes'],
   },
   status: {
@@ -62,7 +62,7 @@ export const commands: Readonly<Record<string, Command>> = {
     flags: ['json', 'wait', 'timeout', 'from', 'at', 'heartbeat'],
     does: 'print the health of the stack',
     more: ['Shows the verdict with its reasons, how many members each system can still lose, and every member.'],
-    exits: { ...verdicts, 3: 'unknown, also when no engine answers' },
+    exits: { ...verdictExitCodes, 3: 'unknown, also when no engine answers' },
     examples: [
       'paws-top status',
       'paws-top status --wait --timeout 60',
@@ -204,7 +204,7 @@ export const commands: Readonly<Record<string, Command>> = {
     own: { json: { does: 'print the report for that moment as JSON instead of opening the screen' } },
     does: 'play a recording, or the built-in "demo"; needs no engine',
     more: ['Without a terminal, it prints the report for the moment given by --at.'],
-    exits: { ...verdicts, 0: 'the screen was closed, or the report is ok' },
+    exits: { ...verdictExitCodes, 0: 'the screen was closed, or the report is ok' },
     examples: ['paws-top replay demo', 'paws-top replay outage.paws --at 21:04:11 --speed 4'],
   },
   doctor: {
@@ -237,7 +237,7 @@ export const commands: Readonly<Record<string, Command>> = {
     more: [
       'Runs pg_dumpall, which includes roles. The file is compressed if its name ends in .gz. A failed backup leaves no file.',
     ],
-    exits: changing,
+    exits: mutatingExitCodes,
     examples: ['paws-top backup stack.sql.gz'],
   },
   restore: {
@@ -249,7 +249,7 @@ export const commands: Readonly<Record<string, Command>> = {
     more: [
       'Lists the databases that are replaced, and asks. Loads the backup beside the old data and swaps at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
     ],
-    exits: changing,
+    exits: mutatingExitCodes,
     examples: ['paws-top restore stack.sql.gz'],
   },
   keys: {
@@ -290,6 +290,6 @@ export const commands: Readonly<Record<string, Command>> = {
 };
 
 /** Returns the command with this name, or null if there is none. */
-export function commandOf(name: string | null): Command | null {
+export function commandOf(name: string | null): CommandSpec | null {
   return (name !== null && Object.hasOwn(commands, name) && commands[name]) || null;
 }

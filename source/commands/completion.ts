@@ -1,28 +1,31 @@
 import { StackError } from '../base/errors.ts';
 import { commandOf, commands } from './command-table.ts';
-import { flagLine, flagText, flagWords, kebab } from './flag-line.ts';
-import { type Fill, flagTable } from './flag-table.ts';
+import { flagLine, flagSpecOf, flagText, kebab } from './flag-line.ts';
+import { type CompletionSource, flagTable } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
 type Candidate = readonly [word: string, about: string];
 /** The flags typed so far; they determine where names are looked up. */
-type Said = Partial<Record<FlagName, string>>;
+type TypedFlags = Partial<Record<FlagName, string>>;
 /** Looks up names that depend on the stack, such as services and profiles. */
-export type Lookup = (what: 'service' | 'project' | 'profile' | 'drill', said: Said) => Promise<readonly string[]>;
+export type CompletionLookup = (
+  what: 'service' | 'project' | 'profile' | 'drill',
+  typedFlags: TypedFlags,
+) => Promise<readonly string[]>;
 
 /**
  * Returns the completions for the last argument, one `candidate<TAB>description` per line; or `:file` or `:directory`
  * to make the shell complete paths.
  */
-export async function offer(typed: readonly string[], lookup: Lookup): Promise<string> {
-  const { command, words, said, pending, current } = read(typed);
+export async function completeArguments(typed: readonly string[], lookup: CompletionLookup): Promise<string> {
+  const { command, words, said, pending, current } = parseTyped(typed);
   const candidates = await (async (): Promise<readonly Candidate[] | string> => {
-    if (pending !== null) return filled(flagWords(pending, command).fill, said, lookup);
+    if (pending !== null) return candidatesFor(flagSpecOf(pending, command).fill, said, lookup);
     if (current.startsWith('-')) return flagsOf(command, said);
-    if (command === null) return filled('command', said, lookup);
+    if (command === null) return candidatesFor('command', said, lookup);
     const known = commandOf(command);
-    return known !== null && words.length < known.most ? filled(known.fill, said, lookup) : [];
+    return known !== null && words.length < known.most ? candidatesFor(known.fill, said, lookup) : [];
   })();
   if (typeof candidates === 'string') return `:${candidates}\n`;
   return candidates
@@ -31,7 +34,7 @@ export async function offer(typed: readonly string[], lookup: Lookup): Promise<s
     .join('');
 }
 
-const named = new Map(
+const flagsBySpelling = new Map(
   (Object.keys(flagTable) as FlagName[]).flatMap((name) => [
     [`--${kebab(name)}`, name],
     [`--no-${kebab(name)}`, name],
@@ -39,51 +42,55 @@ const named = new Map(
 );
 
 /** Parses the typed arguments. Bash splits `--level=error` into three tokens; other shells pass it as one. */
-function read(typed: readonly string[]) {
+function parseTyped(typed: readonly string[]) {
   const words = typed
     .filter((word) => word !== '=')
     .flatMap((word) => /^(--[^=]+)=(.*)$/s.exec(word)?.slice(1) ?? [word]);
   const current = words.pop() ?? '';
-  const said: Said = {};
-  const plain: string[] = [];
+  const typedFlags: TypedFlags = {};
+  const positionals: string[] = [];
   let pending: FlagName | null = null;
   for (const word of words) {
-    const flag = named.get(word);
+    const flag = flagsBySpelling.get(word);
     if (pending !== null) {
-      said[pending] = word;
+      typedFlags[pending] = word;
       pending = null;
     } else if (flag !== undefined) {
-      said[flag] = '';
+      typedFlags[flag] = '';
       pending = flagTable[flag].type === 'boolean' ? null : flag;
-    } else if (!word.startsWith('-')) plain.push(word);
+    } else if (!word.startsWith('-')) positionals.push(word);
   }
-  const [command = null, ...rest] = plain;
-  return { command, words: rest, said, pending, current };
+  const [command = null, ...rest] = positionals;
+  return { command, words: rest, said: typedFlags, pending, current };
 }
 
-function flagsOf(command: string | null, said: Said): readonly Candidate[] {
+function flagsOf(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {
   const own: readonly (keyof Flags)[] = command === null ? screenFlags : (commandOf(command)?.flags ?? []);
   return [...own, ...globalFlags, 'version' as const, 'help' as const]
-    .filter((name) => said[name] === undefined)
+    .filter((name) => typedFlags[name] === undefined)
     .map((name) => [flagText(name, command), flagLine(name, command).does]);
 }
 
-async function filled(fill: Fill | undefined, said: Said, lookup: Lookup): Promise<readonly Candidate[] | string> {
+async function candidatesFor(
+  fill: CompletionSource | undefined,
+  typedFlags: TypedFlags,
+  lookup: CompletionLookup,
+): Promise<readonly Candidate[] | string> {
   if (fill === undefined) return [];
   if (fill === 'file' || fill === 'directory') return fill;
   if (fill === 'command') return Object.entries(commands).map(([name, { does }]) => [name, does]);
-  const names = typeof fill === 'string' ? await lookup(fill, said) : fill;
+  const names = typeof fill === 'string' ? await lookup(fill, typedFlags) : fill;
   return names.map((name) => [name, '']);
 }
 
 /** The longest that a user should have to wait for a completion. */
-const patienceMs = 2_000;
+const lookupTimeoutMs = 2_000;
 
 /** Creates a lookup on the engine and compose file named by the flags. It silently returns nothing if they fail. */
-export function lookupIn(env: NodeJS.ProcessEnv): Lookup {
-  return async (what, said) => {
-    const timeout = new Promise<readonly string[]>((resolve) => setTimeout(resolve, patienceMs, []).unref());
-    const names = await Promise.race([timeout, lookups[what](said, env)]).catch((error: unknown) => {
+export function createCompletionLookup(env: NodeJS.ProcessEnv): CompletionLookup {
+  return async (what, typedFlags) => {
+    const timeout = new Promise<readonly string[]>((resolve) => setTimeout(resolve, lookupTimeoutMs, []).unref());
+    const names = await Promise.race([timeout, lookups[what](typedFlags, env)]).catch((error: unknown) => {
       if (error instanceof StackError) return [];
       throw error;
     });
@@ -92,34 +99,37 @@ export function lookupIn(env: NodeJS.ProcessEnv): Lookup {
   };
 }
 
-const lookups: Record<Parameters<Lookup>[0], (said: Said, env: NodeJS.ProcessEnv) => Promise<readonly string[]>> = {
-  async service(said, env) {
+const lookups: Record<
+  Parameters<CompletionLookup>[0],
+  (typedFlags: TypedFlags, env: NodeJS.ProcessEnv) => Promise<readonly string[]>
+> = {
+  async service(typedFlags, env) {
     const { chooseStack } = await import('../systems/find/choose.ts');
-    const { containers } = chooseStack(await containersOf(said, env), said.project ?? null);
+    const { containers } = chooseStack(await containersOf(typedFlags, env), typedFlags.project ?? null);
     const { withReplicaNames } = await import('../engine/replicas.ts');
     return withReplicaNames(containers.map(({ details }) => details)).flatMap(({ container }) => [
       container.service ?? container.name,
       ...(container.replica === undefined ? [] : [container.replica]),
     ]);
   },
-  async project(said, env) {
-    return (await containersOf(said, env)).flatMap(({ container }) => container.project ?? []);
+  async project(typedFlags, env) {
+    return (await containersOf(typedFlags, env)).flatMap(({ container }) => container.project ?? []);
   },
-  async profile(said, env) {
+  async profile(typedFlags, env) {
     const [{ openComposeProject }, { profilesOf }] = await Promise.all([
       import('../engine/compose/compose.ts'),
       import('../engine/compose/compose-file.ts'),
     ]);
-    const { file } = await openComposeProject({ project: null, composeFile: said.composeFile ?? null, env });
+    const { file } = await openComposeProject({ project: null, composeFile: typedFlags.composeFile ?? null, env });
     return profilesOf(file);
   },
   async drill() {
-    const { catalogue } = await import('../drills/catalogue.ts');
-    return [...catalogue.map(({ id }) => id), 'random'];
+    const { drillCatalogue } = await import('../drills/catalogue.ts');
+    return [...drillCatalogue.map(({ id }) => id), 'random'];
   },
 };
 
-async function containersOf({ host }: Said, env: NodeJS.ProcessEnv) {
+async function containersOf({ host }: TypedFlags, env: NodeJS.ProcessEnv) {
   const { connectEngine } = await import('../engine/connect.ts');
   return (await connectEngine({ host: host ?? null, env })).list();
 }

@@ -1,16 +1,16 @@
-import type { ConsoleMeans } from '../actions/consoles.ts';
+import type { ConsoleDependencies } from '../actions/consoles.ts';
 import { connectEngine } from '../engine/connect.ts';
 import { engineTools } from '../engine/setup/setup.ts';
 import type { Engine } from '../engine/types.ts';
 import { survey } from '../systems/find/survey.ts';
 
 /** Opens the dependencies of consoles and connection strings: a new engine connection and the engine's CLI. */
-export async function openConsoleMeans(options: {
+export async function openConsoleDependencies(options: {
   /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string | null;
-}): Promise<ConsoleMeans & { readonly engine: Engine }> {
+}): Promise<ConsoleDependencies & { readonly engine: Engine }> {
   const { host, env, project } = options;
   const engine = await connectEngine({ host, env });
   return {

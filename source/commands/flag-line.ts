@@ -1,5 +1,5 @@
 import { commandOf } from './command-table.ts';
-import { type FlagWords, flagTable } from './flag-table.ts';
+import { type FlagSpec, flagTable } from './flag-table.ts';
 import type { Flags } from './flags.ts';
 
 type FlagName = keyof typeof flagTable;
@@ -8,20 +8,20 @@ type FlagName = keyof typeof flagTable;
 export type FlagLine = { readonly typed: string; readonly does: string };
 
 export function flagLine(name: FlagName, command: string | null): FlagLine {
-  const words = flagWords(name, command);
-  const usual = words.type === 'boolean' || words.default === undefined ? '' : ` (default ${words.default})`;
-  return { typed: [flagText(name, command), words.value].filter(Boolean).join(' '), does: `${words.does}${usual}` };
+  const spec = flagSpecOf(name, command);
+  const defaultNote = spec.type === 'boolean' || spec.default === undefined ? '' : ` (default ${spec.default})`;
+  return { typed: [flagText(name, command), spec.value].filter(Boolean).join(' '), does: `${spec.does}${defaultNote}` };
 }
 
 /** Returns a flag's definition, with this command's overrides applied. */
-export function flagWords(name: FlagName, command: string | null): FlagWords {
+export function flagSpecOf(name: FlagName, command: string | null): FlagSpec {
   return { ...flagTable[name], ...commandOf(command)?.own?.[name as keyof Flags] };
 }
 
 /** Returns a flag as it is typed. A flag that is on by default is shown in its `--no-` form. */
 export function flagText(name: FlagName, command: string | null): string {
-  const { type, default: usual }: FlagWords = flagTable[name];
-  const isOn = (type === 'boolean' && usual === true) || (name === 'follow' && command === 'logs');
+  const { type, default: defaultNote }: FlagSpec = flagTable[name];
+  const isOn = (type === 'boolean' && defaultNote === true) || (name === 'follow' && command === 'logs');
   return `--${isOn ? 'no-' : ''}${kebab(name)}`;
 }
 

@@ -1,14 +1,22 @@
-import { levels } from '../logs/types.ts';
+import { logLevels } from '../logs/types.ts';
 
-export const notices = ['bell', 'osc9', 'osc777'] as const;
+export const terminalNotificationKinds = ['bell', 'osc9', 'osc777'] as const;
 export const receiverKinds = ['webhook', 'ntfy', 'slack', 'teams', 'command'] as const;
 export type ReceiverKind = (typeof receiverKinds)[number];
 export const shells = ['bash', 'zsh', 'fish'] as const;
 
 /** How an argument is completed: with a kind of name that is looked up, or from a fixed list. */
-export type Fill = 'file' | 'directory' | 'service' | 'drill' | 'profile' | 'project' | 'command' | readonly string[];
+export type CompletionSource =
+  | 'file'
+  | 'directory'
+  | 'service'
+  | 'drill'
+  | 'profile'
+  | 'project'
+  | 'command'
+  | readonly string[];
 
-export type FlagWords = {
+export type FlagSpec = {
   readonly type: 'boolean' | 'number' | 'string';
   /** The default value, in the form a user would type it. */
   readonly default?: boolean | number | string;
@@ -16,7 +24,7 @@ export type FlagWords = {
   readonly value?: string;
   /** A short description, shown in help and on the command reference page. */
   readonly does: string;
-  readonly fill?: Fill;
+  readonly fill?: CompletionSource;
   /** The flag is repeatable. */
   readonly isMultiple?: true;
 };
@@ -132,8 +140,8 @@ export const flagTable = {
   level: {
     type: 'string',
     value: 'L',
-    does: `show this level and more severe ones: ${levels.join(', ')}`,
-    fill: levels,
+    does: `show this level and more severe ones: ${logLevels.join(', ')}`,
+    fill: logLevels,
   },
   follow: { type: 'boolean', does: 'keep printing new output' },
   timestamps: { type: 'boolean', default: false, does: 'print the time before each line' },
@@ -155,8 +163,8 @@ export const flagTable = {
     type: 'string',
     isMultiple: true,
     value: 'HOW',
-    does: `signal verdict changes in the terminal (${notices.join(', ')}), or send incident alerts (${receiverKinds.join(', ')}); repeatable`,
-    fill: [...notices, ...receiverKinds],
+    does: `signal verdict changes in the terminal (${terminalNotificationKinds.join(', ')}), or send incident alerts (${receiverKinds.join(', ')}); repeatable`,
+    fill: [...terminalNotificationKinds, ...receiverKinds],
   },
   listen: {
     type: 'string',
@@ -179,4 +187,4 @@ export const flagTable = {
   deadMan: { type: 'string', does: 'run as the watchdog process (internal)' },
   help: { type: 'boolean', default: false, does: 'show help' },
   version: { type: 'boolean', default: false, does: 'print the version' },
-} as const satisfies Readonly<Record<string, FlagWords>>;
+} as const satisfies Readonly<Record<string, FlagSpec>>;

@@ -1,14 +1,14 @@
 import { StackError } from '../base/errors.ts';
-import type { Level } from '../logs/types.ts';
+import type { LogLevel } from '../logs/types.ts';
 import { flagTable } from './flag-table.ts';
 
-type Said = Omit<typeof flagTable, 'help' | 'version'>;
+type FlagDefinitions = Omit<typeof flagTable, 'help' | 'version'>;
 type Values = { boolean: boolean; number: number; string: string };
 /** Flags that need further parsing after meow. */
-type Read = {
+type ParsedFlags = {
   /** The number of past lines to print per service; undefined for all. */
   readonly tail: number | undefined;
-  readonly level: Level | undefined;
+  readonly level: LogLevel | undefined;
   readonly notify: readonly string[];
   readonly app: readonly string[];
   readonly appHeader: readonly string[];
@@ -18,10 +18,10 @@ type Read = {
 };
 
 /** The parsed value of every flag in the table. Durations are in ms. */
-export type Flags = Read & {
-  readonly [Name in Exclude<keyof Said, keyof Read>]:
-    | Values[Said[Name]['type']]
-    | (Said[Name] extends { readonly default: unknown } ? never : undefined);
+export type Flags = ParsedFlags & {
+  readonly [Name in Exclude<keyof FlagDefinitions, keyof ParsedFlags>]:
+    | Values[FlagDefinitions[Name]['type']]
+    | (FlagDefinitions[Name] extends { readonly default: unknown } ? never : undefined);
 };
 
 const { help: _, version: __, ...said } = flagTable;
@@ -29,7 +29,7 @@ const { help: _, version: __, ...said } = flagTable;
 /** The flags of a bare `paws-top`. They are available without loading the parser, which would delay the first frame. */
 export const defaultFlags = {
   ...Object.fromEntries(
-    Object.entries(said).map(([name, words]) => [name, 'default' in words ? words.default : undefined]),
+    Object.entries(said).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
   ),
   timeout: 120_000,
   app: [],
@@ -58,4 +58,14 @@ export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbea
 /** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
 export function refuseReadOnly({ readOnly }: Flags): void {
   if (readOnly) throw new StackError('usage', 'with --read-only nothing is changed; leave one of the two out');
+}
+
+/** Returns the project name for `up`; undefined if only Compose can determine it. */
+export function projectOf(flags: Flags, env: NodeJS.ProcessEnv): string | undefined {
+  return flags.project ?? (flags.composeFile === undefined ? (env.PAWS_PROJECT ?? 'paws') : undefined);
+}
+
+export function supportsColor(stream: NodeJS.WriteStream, flags: Flags, env: NodeJS.ProcessEnv): boolean {
+  if (!flags.color || env.NO_COLOR || env.TERM === 'dumb') return false;
+  return stream.isTTY === true || (env.FORCE_COLOR !== undefined && env.FORCE_COLOR !== '0');
 }

@@ -1,17 +1,17 @@
-import { type Command, commandOf, commands } from './command-table.ts';
+import { type CommandSpec, commandOf, commands } from './command-table.ts';
 import { type FlagLine, flagLine, flagText } from './flag-line.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 
-export const usageOf = (name: string, { words }: Command): string =>
+export const usageOf = (name: string, { words }: CommandSpec): string =>
   ['paws-top', name, words].filter(Boolean).join(' ');
 
-export const exitsText = (exits: Command['exits']): string =>
+export const exitsText = (exits: CommandSpec['exits']): string =>
   Object.entries(exits)
     .map(([code, meaning]) => `${code} ${meaning}`)
     .join(', ');
 
 /** Returns a command's full description as one paragraph. */
-export const aboutText = ({ does, more }: Command): string =>
+export const aboutText = ({ does, more }: CommandSpec): string =>
   [`${does.charAt(0).toUpperCase()}${does.slice(1)}.`, ...more].join(' ');
 
 /** Returns the general help: all commands with their flags. */

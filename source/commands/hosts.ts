@@ -1,14 +1,21 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { type Candidate, candidates, chosen, hostsIn, joinHosts, projectFileNames } from '../engine/address.ts';
+import {
+  type EngineCandidate,
+  engineCandidates,
+  joinHosts,
+  projectFileNames,
+  splitHosts,
+  startupEnvVars,
+} from '../engine/address.ts';
 import { engineVariable } from '../engine/state-dir.ts';
-import { surroundings } from '../engine/surroundings.ts';
+import { engineSearchContext } from '../engine/surroundings.ts';
 import type { Flags } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
-const ofOneHost: readonly (string | null)[] = ['up', 'down', 'profile'];
-const withoutEngine: readonly (string | null)[] = ['replay', 'keys'];
+const singleHostCommands: readonly (string | null)[] = ['up', 'down', 'profile'];
+const offlineCommands: readonly (string | null)[] = ['replay', 'keys'];
 
 /**
  * Resolves the engine hosts from `--host`, or else from the project file in this directory. With a terminal, logs in
@@ -24,31 +31,35 @@ export async function withHosts(
   await (await import('./stack/user-files.ts')).loadUserFiles(flags, command, env);
   if (flags.config !== undefined) env[engineVariable] = flags.host;
   if (flags.config !== undefined || flags.deadMan !== undefined) return flags;
-  const isLive = flags.from === undefined && !withoutEngine.includes(command);
+  const isLive = flags.from === undefined && !offlineCommands.includes(command);
   const host =
-    flags.host ?? (isLive && (flags.swarm || !ofOneHost.includes(command)) ? await hostsFor(command, env) : undefined);
-  const named = host === undefined ? [] : hostsIn(host);
-  if (named.length > 1 && ofOneHost.includes(command) && !flags.swarm) {
+    flags.host ??
+    (isLive && (flags.swarm || !singleHostCommands.includes(command)) ? await hostsFor(command, env) : undefined);
+  const named = host === undefined ? [] : splitHosts(host);
+  if (named.length > 1 && singleHostCommands.includes(command) && !flags.swarm) {
     throw new StackError('usage', `${command} works on one host at a time: give one --host`);
   }
-  const places = host === undefined ? unnamed(env) : named.flatMap((one) => candidates(one, surroundings(env)));
-  const selected = host === undefined ? await firstUsable(places) : places;
+  const endpoints =
+    host === undefined
+      ? defaultCandidates(env)
+      : named.flatMap((one) => engineCandidates(one, engineSearchContext(env)));
+  const selected = host === undefined ? await firstUsable(endpoints) : endpoints;
   env[engineVariable] = joinHosts(selected.map(({ address }) => address));
-  const far = places.filter(({ address }) => address.startsWith('ssh://'));
-  env[chosen.farEngine] = far[0] === places[0] ? (far[0]?.address ?? '') : '';
-  if (isLive && far.length > 0 && process.stdin.isTTY) {
-    const { lineTo } = await import('../engine/ssh/line.ts');
+  const remote = endpoints.filter(({ address }) => address.startsWith('ssh://'));
+  env[startupEnvVars.farEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
+  if (isLive && remote.length > 0 && process.stdin.isTTY) {
+    const { getSshConnection } = await import('../engine/ssh/line.ts');
     // Log in one host at a time, so that ssh prompts do not interleave.
-    for (const { address } of far) {
-      if (command === null && process.stdout.isTTY) beforeScreen(address, loadScreen);
-      await lineTo(address, env).open(true).catch(toldByConnecting);
+    for (const { address } of remote) {
+      if (command === null && process.stdout.isTTY) announceLoginAndPreload(address, loadScreen);
+      await getSshConnection(address, env).open(true).catch(ignoreStackError);
     }
   }
   return { ...flags, host };
 }
 
 /** Prints a notice, since a silent host takes 10 s to time out, and preloads the UI's modules during the login. */
-function beforeScreen(address: string, loadScreen: () => void): void {
+function announceLoginAndPreload(address: string, loadScreen: () => void): void {
   process.stderr.write(`paws-top: logging in to ${address}\n`);
   loadScreen();
   void import('./open-monitor.ts');
@@ -57,26 +68,26 @@ function beforeScreen(address: string, loadScreen: () => void): void {
 }
 
 /** Picks the default socket that the engine connection will use. */
-async function firstUsable(places: readonly Candidate[]): Promise<readonly Candidate[]> {
-  const present = places.filter(({ address }) => existsSync(address.replace('unix://', '')));
+async function firstUsable(endpoints: readonly EngineCandidate[]): Promise<readonly EngineCandidate[]> {
+  const present = endpoints.filter(({ address }) => existsSync(address.replace('unix://', '')));
   const listening =
     present.length > 1
       ? await (await import('../engine/listeners/first-listening.ts')).firstListening(present)
       : undefined;
-  return listening === undefined ? [...present, ...places].slice(0, 1) : [listening];
+  return listening === undefined ? [...present, ...endpoints].slice(0, 1) : [listening];
 }
 
-function unnamed(env: NodeJS.ProcessEnv): ReturnType<typeof candidates> {
+function defaultCandidates(env: NodeJS.ProcessEnv): ReturnType<typeof engineCandidates> {
   try {
-    return candidates(null, surroundings(env));
+    return engineCandidates(null, engineSearchContext(env));
   } catch (error) {
-    toldByConnecting(error);
+    ignoreStackError(error);
     return [];
   }
 }
 
 /** Ignores a `StackError`: each command reports a missing engine with its own message and exit code when it connects. */
-function toldByConnecting(error: unknown): void {
+function ignoreStackError(error: unknown): void {
   if (!(error instanceof StackError)) throw error;
 }
 
@@ -98,6 +109,6 @@ async function hostsOfProject(env: NodeJS.ProcessEnv): Promise<string | undefine
   if (!/^[^#\r\n]*\bhosts["']?\s*:/m.test(text)) return undefined;
   const { hosts } = (await import('../engine/project-file.ts')).parseProjectFile(text, path, env);
   if (hosts === undefined) return undefined;
-  env[chosen.hostsFile] = path;
+  env[startupEnvVars.hostsFile] = path;
   return joinHosts(hosts);
 }

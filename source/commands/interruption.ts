@@ -1,7 +1,7 @@
 import process from 'node:process';
 
 /** Returns a signal that aborts on SIGINT, SIGTERM or SIGHUP. A second signal exits the process immediately. */
-export function interruption(): AbortSignal {
+export function createInterruptSignal(): AbortSignal {
   const interrupted = new AbortController();
   // Do not use `once`: execa also listens, and as the only listener it would exit before anything is printed.
   const interrupt = (): void => {

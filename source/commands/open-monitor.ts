@@ -1,10 +1,10 @@
-import { hasEntries } from '../drills/journal/left-behind.ts';
+import { hasJournalEntries } from '../drills/journal/left-behind.ts';
 import { createMonitor } from '../monitor/monitor.ts';
 import type { MonitorOptions } from '../monitor/options.ts';
 import type { Monitor } from '../monitor/types.ts';
 import type { Flags } from './flags.ts';
 
-export type Watching = {
+export type OpenMonitorOptions = {
   /** Timeout for one probe of a member, ms. By default it is derived from the poll interval. */
   readonly deadlineMs?: number;
   /** Enables push notifications and event attribution, for continuous monitoring as opposed to a one-off report. */
@@ -29,7 +29,7 @@ export function openMonitor({
   keepsFigures = whole,
   keepsPast = false,
   ignoresJournal = false,
-}: Watching & {
+}: OpenMonitorOptions & {
   readonly flags: Pick<Flags, 'host' | 'project' | 'cluster' | 'interval' | 'readOnly' | 'heartbeat'>;
   readonly env: NodeJS.ProcessEnv;
 }): Monitor {
@@ -49,14 +49,14 @@ export function openMonitor({
       ? null
       : {
           open: whole ? async () => (await import('../heartbeat/heartbeat.ts')).openHeartbeat : null,
-          openProof: async () => (await import('../heartbeat/proof.ts')).prove,
+          openProof: async () => (await import('../heartbeat/proof.ts')).sendTestWrite,
           everywhere: flags.heartbeat,
         },
     readUnhealed: async (stack, engine) =>
-      ignoresJournal || !hasEntries(env, stack)
+      ignoresJournal || !hasJournalEntries(env, stack)
         ? []
         : (await import('../drills/journal/unhealed.ts')).readUnhealed(env, stack, engine),
-    openProbe: async (...question) => (await import('../monitor/probes.ts')).openProbe(...question),
+    openProbe: async (...probeArgs) => (await import('../monitor/probes.ts')).openProbe(...probeArgs),
     intervalMs: flags.interval,
     deadlineMs,
     now: Date.now,
@@ -64,8 +64,8 @@ export function openMonitor({
   });
   // Loaded in the background, so that it does not delay the first frame.
   if (whole) {
-    void import('./drill/hear-drills.ts').then(({ hearDrills }) => {
-      whoDid = hearDrills({ env, monitor, project: flags.project ?? null });
+    void import('./drill/hear-drills.ts').then(({ trackDrillsOnTimeline }) => {
+      whoDid = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });
   }
   return monitor;

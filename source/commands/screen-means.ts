@@ -1,17 +1,17 @@
 import type { Access } from '../engine/types.ts';
-import type { Logs } from '../logs/types.ts';
-import { createTravel } from '../monitor/travel.ts';
+import type { LogPipeline } from '../logs/types.ts';
+import { createTimeTravel } from '../monitor/travel.ts';
 import type { Monitor } from '../monitor/types.ts';
 import { systemOf } from '../systems/by-system.ts';
 import type { Doctor } from '../systems/kit/check.ts';
-import type { Drills, JournalEntry, Watch } from '../systems/kit/drills/types.ts';
-import type { Action, Actions } from '../systems/kit/types.ts';
-import type { Means } from '../ui/means.ts';
-import { notices } from './flag-table.ts';
+import type { DrillMonitor, Drills, JournalEntry } from '../systems/kit/drills/types.ts';
+import type { Action, ActionController } from '../systems/kit/types.ts';
+import type { UiDependencies } from '../ui/means.ts';
+import { terminalNotificationKinds } from './flag-table.ts';
 import type { Flags } from './flags.ts';
-import { endRecording, screenRecording } from './recording/screen-recording.ts';
+import { createScreenRecording, endRecording } from './recording/screen-recording.ts';
 
-export type ScreenMeansOptions = {
+export type ScreenDependenciesOptions = {
   readonly flags: Flags;
   readonly env: NodeJS.ProcessEnv;
   readonly program: readonly string[];
@@ -20,101 +20,113 @@ export type ScreenMeansOptions = {
   readonly monitor: Monitor;
   /** Faults that an earlier run left behind. */
   readonly left: readonly JournalEntry[];
-  readonly openWatch: (flags: Flags) => Promise<Watch>;
+  readonly openWatch: (flags: Flags) => Promise<DrillMonitor>;
 };
 
-export type ScreenMeans = {
-  readonly means: Partial<Means>;
-  readonly notify: (typeof notices)[number] | null;
+export type ScreenDependencies = {
+  readonly means: Partial<UiDependencies>;
+  readonly notify: (typeof terminalNotificationKinds)[number] | null;
   readonly mouse: boolean;
   /** Stops background work when the TUI exits, and prints the outcome. */
-  readonly close: (say: (line: string) => void) => Promise<void>;
+  readonly close: (print: (line: string) => void) => Promise<void>;
 };
 
 /** Creates the TUI's features other than monitoring. Each loads its modules and connects on first use. */
-export async function screenMeans(options: ScreenMeansOptions): Promise<ScreenMeans> {
+export async function createScreenDependencies(options: ScreenDependenciesOptions): Promise<ScreenDependencies> {
   const { flags, env, monitor, version } = options;
   (await import('../base/warnings.ts')).redirectWarnings((text) =>
     monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'warning', text }),
   );
   const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
-  const drills = flags.readOnly ? null : await screenDrills(options);
-  let logs: Logs | null = null;
-  const recording = screenRecording({ env, store: monitor.store, project, version, now: Date.now });
-  const notify = notices.find((notice) => flags.notify.includes(notice)) ?? null;
-  const endNotifying = flags.notify.some((way) => way !== notify)
-    ? await (await import('./metrics/notifying.ts')).notifyBeside(monitor, options)
+  const drills = flags.readOnly ? null : await createScreenDrills(options);
+  let logs: LogPipeline | null = null;
+  const recording = createScreenRecording({ env, store: monitor.store, project, version, now: Date.now });
+  const notify = terminalNotificationKinds.find((notice) => flags.notify.includes(notice)) ?? null;
+  const endNotifying = flags.notify.some((channel) => channel !== notify)
+    ? await (await import('./metrics/notifying.ts')).startBackgroundNotifiers(monitor, options)
     : null;
-  recallLater(options);
+  schedulePastEventsLoad(options);
   return {
     means: {
       drills,
-      actions: drills === null ? null : await screenActions(options, drills),
-      ...(await screenConsoles(options)),
-      doctor: await screenDoctor(options),
+      actions: drills === null ? null : await createScreenActions(options, drills),
+      ...(await createScreenConsoles(options)),
+      doctor: await createScreenDoctor(options),
       async logs() {
         const { screenLogs } = await import('./logs/logs-screen.ts');
         logs ??= screenLogs(flags, env, () => project() || null);
         return logs;
       },
-      travel: createTravel(monitor),
+      travel: createTimeTravel(monitor),
       recording,
     },
     notify,
     mouse: flags.mouse,
-    async close(say) {
+    async close(print) {
       logs?.close();
-      await Promise.all([endRecording(recording, say), endNotifying?.()]);
+      await Promise.all([endRecording(recording, print), endNotifying?.()]);
     },
   };
 }
 
 /** Time allowed for rendering the first data, in ms. */
-const drawnMs = 500;
+const firstRenderMs = 500;
 
 /** Loads past events into the timeline after the first data is shown, since they are not urgent. Errors are ignored. */
-function recallLater({ flags, env, monitor }: ScreenMeansOptions): void {
+function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptions): void {
   const unsubscribe = monitor.store.subscribe(() => {
     if ((monitor.store.get()?.events.length ?? 0) === 0) return;
     unsubscribe();
-    const recall = async () =>
-      (await import('./events/events-recall.ts')).recallHour(monitor, { host: flags.host ?? null, env });
-    setTimeout(() => void recall().catch(() => {}), drawnMs).unref();
+    const loadPastEvents = async () =>
+      (await import('./events/events-recall.ts')).backfillLastHour(monitor, { host: flags.host ?? null, env });
+    setTimeout(() => void loadPastEvents().catch(() => {}), firstRenderMs).unref();
   });
 }
 
-async function screenDrills({ flags, env, program, monitor, left, openWatch }: ScreenMeansOptions): Promise<Drills> {
+async function createScreenDrills({
+  flags,
+  env,
+  program,
+  monitor,
+  left,
+  openWatch,
+}: ScreenDependenciesOptions): Promise<Drills> {
   const { createDrills } = await import('../drills/drills.ts');
   const stack = () => monitor.store.get()?.snapshot.stack ?? '';
   return createDrills({
     left,
     perSecond: flags.rate,
     open: async () => {
-      const [{ openGround }, { drillMeans }] = await Promise.all([
+      const [{ openDrillContext }, { createScreenDrillDependencies }] = await Promise.all([
         import('./drill/ground.ts'),
         import('./drill/drill-means.ts'),
       ]);
-      const own = { ...flags, project: flags.project ?? stack() };
+      const projectFlags = { ...flags, project: flags.project ?? stack() };
       const opened = async () => {
-        const watch = await openWatch(own);
+        const watch = await openWatch(projectFlags);
         await watch.refresh();
         return watch;
       };
-      const ground = await openGround({
+      const context = await openDrillContext({
         host: flags.host ?? null,
         env,
-        project: own.project,
+        project: projectFlags.project,
         cluster: flags.cluster ?? null,
         seen: () => monitor.store.get(),
         openWatch: opened,
         program,
       });
-      return drillMeans({ drilling: ground.drilling, apps: ground.apps, env, project: own.project });
+      return createScreenDrillDependencies({
+        drilling: context.drilling,
+        apps: context.apps,
+        env,
+        project: projectFlags.project,
+      });
     },
   });
 }
 
-async function screenActions(options: ScreenMeansOptions, drills: Drills): Promise<Actions> {
+async function createScreenActions(options: ScreenDependenciesOptions, drills: Drills): Promise<ActionController> {
   const { createActions } = await import('../actions/actions.ts');
   const { flags, env, program, monitor, openWatch } = options;
   const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
@@ -122,8 +134,8 @@ async function screenActions(options: ScreenMeansOptions, drills: Drills): Promi
   // Load the action catalogue after the first data arrives; until then there is nothing to act on.
   const unsubscribe = monitor.store.subscribe(() => {
     unsubscribe();
-    void import('../actions/catalogue.ts').then(async ({ openCatalogue }) => {
-      table = await openCatalogue();
+    void import('../actions/catalogue.ts').then(async ({ loadActionCatalogue }) => {
+      table = await loadActionCatalogue();
     });
   });
   return createActions({
@@ -136,17 +148,17 @@ async function screenActions(options: ScreenMeansOptions, drills: Drills): Promi
       monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...mark });
     },
     async open() {
-      const { openActionMeans } = await import('./action-means.ts');
-      const own = { ...flags, project: project() };
-      return openActionMeans({
+      const { openActionDependencies } = await import('./action-means.ts');
+      const projectFlags = { ...flags, project: project() };
+      return openActionDependencies({
         host: flags.host ?? null,
         env,
-        project: own.project,
+        project: projectFlags.project,
         cluster: flags.cluster ?? null,
         composeFile: flags.composeFile ?? null,
         program,
         openWatch: async () => {
-          const watch = await openWatch(own);
+          const watch = await openWatch(projectFlags);
           await watch.refresh();
           return watch;
         },
@@ -165,9 +177,9 @@ async function screenActions(options: ScreenMeansOptions, drills: Drills): Promi
 }
 
 /** Consoles can change data, so --read-only disables them. Connection strings and sessions only read, and stay enabled. */
-async function screenConsoles(
-  options: ScreenMeansOptions,
-): Promise<Pick<Means, 'consoles' | 'connections' | 'sessions'>> {
+async function createScreenConsoles(
+  options: ScreenDependenciesOptions,
+): Promise<Pick<UiDependencies, 'consoles' | 'connections' | 'sessions'>> {
   const { flags, env, monitor } = options;
   const [{ createConsoles }, { createConnections }, { createSessions }] = await Promise.all([
     import('../actions/consoles.ts'),
@@ -176,9 +188,9 @@ async function screenConsoles(
   ]);
   const seen = () => monitor.store.get();
   const open = once(async () => {
-    const { openConsoleMeans } = await import('./console-means.ts');
+    const { openConsoleDependencies } = await import('./console-means.ts');
     const project = () => (flags.project ?? seen()?.snapshot.stack) || null;
-    return openConsoleMeans({ host: flags.host ?? null, env, project });
+    return openConsoleDependencies({ host: flags.host ?? null, env, project });
   });
   return {
     consoles: flags.readOnly ? null : createConsoles(open),
@@ -203,22 +215,27 @@ async function screenConsoles(
 
 /** Memoizes `make`, but retries after a failure: an unreachable engine may be back on the next call. */
 function once<T>(make: () => Promise<T>): () => Promise<T> {
-  let made: Promise<T> | null = null;
+  let cached: Promise<T> | null = null;
   return () => {
-    made ??= make().catch((error: unknown) => {
-      made = null;
+    cached ??= make().catch((error: unknown) => {
+      cached = null;
       throw error;
     });
-    return made;
+    return cached;
   };
 }
 
 /** The doctor only reads, so it is also available with --read-only. */
-async function screenDoctor({ flags, env, monitor }: ScreenMeansOptions): Promise<Doctor> {
+async function createScreenDoctor({ flags, env, monitor }: ScreenDependenciesOptions): Promise<Doctor> {
   const { createDoctor } = await import('../doctor/doctor.ts');
   return createDoctor(async () => {
-    const { examine } = await import('./doctor/doctor-means.ts');
+    const { runDoctorChecks } = await import('./doctor/doctor-means.ts');
     const seen = monitor.store.get();
-    return examine({ flags, env, project: (flags.project ?? seen?.snapshot.stack) || null, seen: async () => seen });
+    return runDoctorChecks({
+      flags,
+      env,
+      project: (flags.project ?? seen?.snapshot.stack) || null,
+      seen: async () => seen,
+    });
   });
 }

@@ -1,8 +1,12 @@
 import type { Access } from '../engine/types.ts';
-import type { Seen } from '../systems/kit/types.ts';
+import type { StackState } from '../systems/kit/types.ts';
 
 /** If one of several clusters is selected, keeps only the connections to its monitored members. */
-export const waysOf = (cluster: string | null, ways: readonly Access[], seen: Seen | null): readonly Access[] =>
+export const filterConnectionsByCluster = (
+  cluster: string | null,
+  connections: readonly Access[],
+  state: StackState | null,
+): readonly Access[] =>
   cluster === null
-    ? ways
-    : ways.filter(({ member }) => seen?.snapshot[member.system]?.some(({ name }) => name === member.name));
+    ? connections
+    : connections.filter(({ member }) => state?.snapshot[member.system]?.some(({ name }) => name === member.name));

@@ -1,12 +1,13 @@
 import type { ContainerDetails } from '../engine/types.ts';
-import type { Ailment } from '../systems/kit/check.ts';
+import type { CheckProblem } from '../systems/kit/check.ts';
 
 const secretKey = /(PASSWORD|PASSWD|PASS|PWD|SECRET|REQUIREPASS|MASTERAUTH|PRIMARYAUTH)$/;
 /** Variables that are not passwords themselves, such as paths of secret files and switches. */
-const noSecret = /(_FILE|_PATH|_COMMAND|_MODE|_ENABLED)$|^PWD$|^OLDPWD$/;
-const open = /^(POSTGRES_HOST_AUTH_METHOD)=trust$|^(ALLOW_EMPTY_PASSWORD|ALLOW_NONE_AUTHENTICATION)=(?:yes|true|1)$/i;
+const nonSecretKey = /(_FILE|_PATH|_COMMAND|_MODE|_ENABLED)$|^PWD$|^OLDPWD$/;
+const passwordlessSetting =
+  /^(POSTGRES_HOST_AUTH_METHOD)=trust$|^(ALLOW_EMPTY_PASSWORD|ALLOW_NONE_AUTHENTICATION)=(?:yes|true|1)$/i;
 
-const common = new Set(
+const commonPasswords = new Set(
   `postgres postgresql password passw0rd pass secret changeme change-me change_me changeit admin administrator root redis
   sentinel patroni etcd replicator replication rewind standby test testing example demo default guest user dev development
   local localhost docker 123456 12345678 123456789 1234 12345 qwerty letmein welcome zalando super superuser`.split(
@@ -15,36 +16,36 @@ const common = new Set(
 );
 
 /** Finds default or easily guessed passwords in a container's environment and command. Reports names, never values. */
-export function defaultPasswords({ container, env, argv }: ContainerDetails): readonly Ailment[] {
+export function findDefaultPasswords({ container, env, argv }: ContainerDetails): readonly CheckProblem[] {
   const names = [
-    ...Object.entries(env).flatMap(([key, value]) => (isGuessed(key, value) ? [key] : [])),
-    ...argv.flatMap((word, index) => {
-      const option = /^--(requirepass|masterauth|primaryauth|password)(?:=(.*))?$/.exec(word);
+    ...Object.entries(env).flatMap(([key, value]) => (isWeakPassword(key, value) ? [key] : [])),
+    ...argv.flatMap((arg, index) => {
+      const option = /^--(requirepass|masterauth|primaryauth|password)(?:=(.*))?$/.exec(arg);
       return option !== null && isCommon(option[2] ?? argv[index + 1] ?? '') ? [`--${option[1]}`] : [];
     }),
   ];
   return names.map((name) => ({
     level: 'warning',
     subject: container.name,
-    text: textOf(name, env[name]),
+    text: describeWeakPassword(name, env[name]),
     how: `docker inspect ${container.name}: ${name.startsWith('--') ? 'Args' : 'Config.Env'}`,
   }));
 }
 
-function textOf(name: string, value = ''): string {
-  if (open.test(`${name}=${value}`)) return `${name} lets in without a password`;
+function describeWeakPassword(name: string, value = ''): string {
+  if (passwordlessSetting.test(`${name}=${value}`)) return `${name} lets in without a password`;
   const isSecret = name.startsWith('--') || secretKey.test(name.toUpperCase());
   return `${name} ${isSecret ? 'is' : 'lets in with'} a password that everybody tries first`;
 }
 
-function isGuessed(key: string, value: string): boolean {
-  if (open.test(`${key}=${value}`)) return true;
+function isWeakPassword(key: string, value: string): boolean {
+  if (passwordlessSetting.test(`${key}=${value}`)) return true;
   const upper = key.toUpperCase();
-  if (noSecret.test(upper)) return false;
+  if (nonSecretKey.test(upper)) return false;
   if (secretKey.test(upper)) return isCommon(value);
   // postgres://user:password@host, redis://:password@host
   const [, user, password] = /^[a-z][a-z0-9+.-]*:\/\/([^:@/\s]*):([^@/\s]*)@/i.exec(value) ?? [];
   return password !== undefined && (isCommon(password) || (password !== '' && password === user));
 }
 
-const isCommon = (value: string): boolean => common.has(value.toLowerCase());
+const isCommon = (value: string): boolean => commonPasswords.has(value.toLowerCase());

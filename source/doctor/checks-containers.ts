@@ -2,13 +2,13 @@ import { bytes, duration, list, plural } from '../base/format.ts';
 import { withoutHost } from '../base/topology.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import { recognise } from '../systems/find/recognise.ts';
-import type { Ailment, Check } from '../systems/kit/check.ts';
-import { causeOf } from '../systems/kit/restart-causes.ts';
-import { systemCalled } from '../systems/systems.ts';
-import { defaultPasswords } from './checks-containers-passwords.ts';
+import type { Check, CheckProblem } from '../systems/kit/check.ts';
+import { findRestartCause } from '../systems/kit/restart-causes.ts';
+import { systemByName } from '../systems/systems.ts';
+import { findDefaultPasswords } from './checks-containers-passwords.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
-const unlessChanged =
+const driftAdvice =
   'If the file was changed, make them anew; if not, set the variables that the stack was started with.';
 
 export const containerChecks: readonly Check[] = [
@@ -20,7 +20,7 @@ export const containerChecks: readonly Check[] = [
     mend: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
     find: ({ containers, lastLines }) =>
-      containers.flatMap((each) => ended(each, lastLines[each.container.name] ?? [])),
+      containers.flatMap((each) => findStopped(each, lastLines[each.container.name] ?? [])),
   },
   {
     id: 'containers.paused',
@@ -51,7 +51,7 @@ export const containerChecks: readonly Check[] = [
     why: 'The container runs and does not do its work.',
     mend: 'docker inspect --format "{{json .State.Health.Log}}" NAME',
     source: 'docs.docker.com/reference/dockerfile/#healthcheck',
-    find: ({ containers, seen }) => containers.flatMap((each) => unwell(each, seen?.snapshot.at ?? null)),
+    find: ({ containers, seen }) => containers.flatMap((each) => findUnhealthy(each, seen?.snapshot.at ?? null)),
   },
   {
     id: 'containers.out-of-memory',
@@ -61,7 +61,7 @@ export const containerChecks: readonly Check[] = [
     mend: 'Raise its memory limit in the compose file, or lower what it may use (shared_buffers, maxmemory).',
     source: 'docs.docker.com/engine/containers/resource_constraints',
     find: ({ containers, engine }) =>
-      containers.flatMap((each) => outOfMemory(each, engine?.outOfMemoryKills[each.container.name] ?? 0)),
+      containers.flatMap((each) => findOomKills(each, engine?.outOfMemoryKills[each.container.name] ?? 0)),
   },
   {
     id: 'containers.memory',
@@ -84,7 +84,7 @@ export const containerChecks: readonly Check[] = [
     why: 'Without limits one container that grows takes the others down with it.',
     mend: 'Give each service a mem_limit (or deploy.resources.limits.memory) in the compose file.',
     source: 'docs.docker.com/reference/compose-file/services/#mem_limit',
-    find: unlimited,
+    find: findMissingMemoryLimits,
   },
   {
     id: 'containers.networks',
@@ -93,7 +93,7 @@ export const containerChecks: readonly Check[] = [
     why: 'Who is disconnected and connected again by hand loses its name and its static address: the others no longer find it.',
     mend: 'docker compose up --detach --force-recreate SERVICE',
     source: 'moby issues 24322 and 43709, docker/compose issue 3498; tried',
-    find: ({ containers }) => containers.flatMap(cutOff),
+    find: ({ containers }) => containers.flatMap(findDisconnected),
   },
   {
     id: 'containers.open-ports',
@@ -102,7 +102,7 @@ export const containerChecks: readonly Check[] = [
     why: 'Published without an address a port is open to everybody who reaches this machine, past most firewalls: Docker puts its rules before theirs.',
     mend: 'Publish it as 127.0.0.1:PORT:PORT in the compose file.',
     source: 'docs.docker.com/engine/network/packet-filtering-firewalls, port-publishing',
-    find: ({ containers }) => containers.flatMap(openPorts),
+    find: ({ containers }) => containers.flatMap(findExposedPorts),
   },
   {
     id: 'containers.default-passwords',
@@ -111,17 +111,17 @@ export const containerChecks: readonly Check[] = [
     why: 'Such passwords are in every list of those who scan for open databases.',
     mend: 'Set one of your own: `openssl rand -hex 16`. A database keeps the old one until it is changed there too.',
     source: 'OWASP WSTG, testing for default credentials',
-    find: ({ containers }) => containers.flatMap(defaultPasswords),
+    find: ({ containers }) => containers.flatMap(findDefaultPasswords),
   },
   {
     id: 'containers.drift',
     area: 'containers',
     what: 'containers are what the compose file says',
     why: 'The next `up` makes such a container anew, with what was changed since, whenever that comes.',
-    mend: `${unlessChanged}\npaws-top up`,
-    elsewhere: `${unlessChanged}\ndocker compose up --detach`,
+    mend: `${driftAdvice}\npaws-top up`,
+    elsewhere: `${driftAdvice}\ndocker compose up --detach`,
     source: 'docs.docker.com/reference/cli/docker/compose (--dry-run); docker/compose pkg/compose/hash.go',
-    find: drifted,
+    find: findConfigDrift,
   },
   {
     id: 'containers.stale-images',
@@ -142,7 +142,7 @@ export const containerChecks: readonly Check[] = [
   },
 ];
 
-function drifted({ engine, compose }: DoctorFacts): readonly Ailment[] {
+function findConfigDrift({ engine, compose }: DoctorFacts): readonly CheckProblem[] {
   const services = (engine?.drifted ?? []).map(({ service }) => service);
   if (services.length === 0) return [];
   return [
@@ -151,13 +151,13 @@ function drifted({ engine, compose }: DoctorFacts): readonly Ailment[] {
       subject: null,
       text: `the compose file and the variables here say otherwise of ${list(services)} than when ${services.length === 1 ? 'it was' : 'they were'} made`,
       how: '`docker compose --dry-run create` would make them anew',
-      ...(compose?.again === undefined ? {} : { mend: `${unlessChanged}\n${compose.again}` }),
+      ...(compose?.again === undefined ? {} : { mend: `${driftAdvice}\n${compose.again}` }),
     },
   ];
 }
 
 /** `kills` counts processes that were OOM-killed while the container kept running. */
-function outOfMemory({ container, oomKilled }: ContainerDetails, kills: number): readonly Ailment[] {
+function findOomKills({ container, oomKilled }: ContainerDetails, kills: number): readonly CheckProblem[] {
   const { name, memoryLimitBytes } = container;
   const limit = memoryLimitBytes === null ? '' : ` at its limit of ${bytes(memoryLimitBytes)}`;
   if (oomKilled) {
@@ -170,14 +170,14 @@ function outOfMemory({ container, oomKilled }: ContainerDetails, kills: number):
 }
 
 /** Descriptions of the exit codes for a clean exit, SIGINT, SIGKILL and SIGTERM. */
-const endings: Readonly<Record<number, string>> = {
+const exitCodeDescriptions: Readonly<Record<number, string>> = {
   0: 'it was stopped, or ended by itself',
   130: 'it was interrupted',
   137: 'it was killed',
   143: 'it was stopped',
 };
 
-function ended(details: ContainerDetails, lastLines: readonly string[]): readonly Ailment[] {
+function findStopped(details: ContainerDetails, lastLines: readonly string[]): readonly CheckProblem[] {
   const { container, startError, oomKilled } = details;
   const { name, state, exitCode } = container;
   const how = `docker inspect ${name}: State`;
@@ -187,69 +187,71 @@ function ended(details: ContainerDetails, lastLines: readonly string[]): readonl
     return [{ level: 'bad', subject: name, text, how, mend }];
   }
   // Another check reports OOM kills. A one-off task that exited with 0 is fine.
-  const task = exitCode === 0 && recognise(details) === null;
-  if ((state !== 'exited' && state !== 'dead') || oomKilled || task) return [];
-  const text = endings[exitCode ?? 0] ?? `it ended with exit code ${exitCode}`;
-  const found = startError === undefined ? causeOf(lastLines) : null;
+  const isFinishedTask = exitCode === 0 && recognise(details) === null;
+  if ((state !== 'exited' && state !== 'dead') || oomKilled || isFinishedTask) return [];
+  const text = exitCodeDescriptions[exitCode ?? 0] ?? `it ended with exit code ${exitCode}`;
+  const found = startError === undefined ? findRestartCause(lastLines) : null;
   const why = startError ?? found?.cause;
-  const said = why === undefined ? '' : `: ${why}`;
-  return [{ level: 'bad', subject: name, text: `${text}${said}`, how: `${how}.ExitCode`, mend: found?.mend ?? mend }];
+  const causeSuffix = why === undefined ? '' : `: ${why}`;
+  return [
+    { level: 'bad', subject: name, text: `${text}${causeSuffix}`, how: `${how}.ExitCode`, mend: found?.mend ?? mend },
+  ];
 }
 
 /** The shipped stack's health checks pass within a minute; a custom stack's first start may take longer. */
-const startingMs = 300_000;
+const maxStartingMs = 300_000;
 
-function unwell({ container }: ContainerDetails, now: number | null): readonly Ailment[] {
+function findUnhealthy({ container }: ContainerDetails, now: number | null): readonly CheckProblem[] {
   const { name, state, health, startedAt } = container;
   if (state !== 'running') return [];
   const mend = `docker inspect --format "{{json .State.Health.Log}}" ${name}`;
   const how = `docker inspect ${name}: State.Health`;
   if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'its health check fails', how, mend }];
   const age = now === null || startedAt === null ? 0 : now - startedAt;
-  if (health !== 'starting' || age < startingMs) return [];
+  if (health !== 'starting' || age < maxStartingMs) return [];
   return [{ level: 'warning', subject: name, text: `it has been starting for ${duration(age)}`, how, mend }];
 }
 
-function unlimited({ seen, machine, containers, engine }: DoctorFacts): readonly Ailment[] {
-  const free = containers.filter(({ container, pid }) => pid !== null && container.memoryLimitBytes === null);
+function findMissingMemoryLimits({ seen, machine, containers, engine }: DoctorFacts): readonly CheckProblem[] {
+  const withoutLimit = containers.filter(({ container, pid }) => pid !== null && container.memoryLimitBytes === null);
   const used = (seen?.report.containers ?? []).reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
-  if (free.length === 0 || engine?.local === false || used < machine.memoryBytes * 0.75) return [];
-  const names = list(free.map(({ container }) => container.name));
+  if (withoutLimit.length === 0 || engine?.local === false || used < machine.memoryBytes * 0.75) return [];
+  const names = list(withoutLimit.map(({ container }) => container.name));
   const text = `the stack uses ${bytes(used)} of the machine’s ${bytes(machine.memoryBytes)}, without a limit for ${names}`;
   return [{ level: 'warning', subject: null, text, how: 'docker inspect: HostConfig.Memory' }];
 }
 
 /** Network modes in which a container deliberately has no network of its own. */
-const withoutNetwork = /^(host|none|container:.*)$/;
+const noOwnNetworkMode = /^(host|none|container:.*)$/;
 /** The engines' default networks have no DNS aliases. */
-const withoutNames = /^(bridge|podman)$/;
+const defaultNetworkName = /^(bridge|podman)$/;
 
-function cutOff({ container, networks, pid, labels }: ContainerDetails): readonly Ailment[] {
+function findDisconnected({ container, networks, pid, labels }: ContainerDetails): readonly CheckProblem[] {
   const { name, service, network = '' } = container;
-  if (withoutNetwork.test(network)) return [];
+  if (noOwnNetworkMode.test(network)) return [];
   if (pid === null || labels['com.docker.compose.service'] === undefined || service === null) return [];
   const mend = `docker compose up --detach --force-recreate ${service}`;
   const how = `docker inspect ${name}: NetworkSettings.Networks`;
   if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'it is on no network', how, mend }];
-  const known = networks.some((each) => withoutNames.test(each.name) || each.aliases.includes(service));
+  const known = networks.some((each) => defaultNetworkName.test(each.name) || each.aliases.includes(service));
   const text = `on ${list(networks.map((each) => each.name))} it no longer goes by its name, ${service}`;
   return known ? [] : [{ level: 'bad', subject: name, text, how: `${how}: Aliases`, mend }];
 }
 
 const loopback = /^(127\.|::1$|localhost$)/;
 
-function openPorts(details: ContainerDetails): readonly Ailment[] {
+function findExposedPorts(details: ContainerDetails): readonly CheckProblem[] {
   const { container, ports, pid } = details;
   const open = ports.filter(({ hostPort, hostIp }) => hostPort !== null && !loopback.test(hostIp ?? ''));
   // Members on different hosts reach each other through these ports, so they cannot be bound to loopback.
   if (pid === null || open.length === 0 || withoutHost(container.name) !== container.name) return [];
-  const told = open.map(({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (its ${port})`);
+  const portTexts = open.map(({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (its ${port})`);
   const one = open.length === 1;
   return [
     {
-      level: systemCalled(recognise(details) ?? '')?.find.trusts?.(details) ? 'bad' : 'warning',
+      level: systemByName(recognise(details) ?? '')?.find.trusts?.(details) ? 'bad' : 'warning',
       subject: container.name,
-      text: `${list(told)} ${one ? 'is' : 'are'} open beyond this machine`,
+      text: `${list(portTexts)} ${one ? 'is' : 'are'} open beyond this machine`,
       how: `docker port ${container.name}`,
     },
   ];

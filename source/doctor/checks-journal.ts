@@ -1,4 +1,4 @@
-import { plain } from '../base/format.ts';
+import { sanitizeLine } from '../base/format.ts';
 import type { Check } from '../systems/kit/check.ts';
 
 export const journalChecks: readonly Check[] = [
@@ -13,8 +13,9 @@ export const journalChecks: readonly Check[] = [
       (seen?.snapshot.unhealed ?? []).map(({ what, error }) => ({
         level: 'bad',
         subject: null,
-        text: `not undone: ${plain(what)}`,
-        how: error === undefined ? 'it is still in the fault journal' : `the last attempt failed: ${plain(error)}`,
+        text: `not undone: ${sanitizeLine(what)}`,
+        how:
+          error === undefined ? 'it is still in the fault journal' : `the last attempt failed: ${sanitizeLine(error)}`,
       })),
   },
 ];

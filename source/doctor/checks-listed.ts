@@ -1,4 +1,4 @@
-import { plain } from '../base/format.ts';
+import { sanitizeLine } from '../base/format.ts';
 import type { Check } from '../systems/kit/check.ts';
 import { listedMembers } from './doctor.ts';
 
@@ -14,6 +14,6 @@ export const listedMemberCheck: Check = {
     listedMembers(facts).flatMap(({ name, reading: { status, problem } }) =>
       status === 'ok' || problem === null
         ? []
-        : [{ level: 'bad' as const, subject: name, text: 'it cannot be queried', how: plain(problem.message) }],
+        : [{ level: 'bad' as const, subject: name, text: 'it cannot be queried', how: sanitizeLine(problem.message) }],
     ),
 };

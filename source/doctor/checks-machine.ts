@@ -1,7 +1,7 @@
 import { bytes, duration, list, plural } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
-import { overlaps } from '../engine/compose/preflight-network.ts';
-import type { Ailment, Check } from '../systems/kit/check.ts';
+import { cidrsOverlap } from '../engine/compose/preflight-network.ts';
+import type { Check, CheckProblem } from '../systems/kit/check.ts';
 import { listedMemberCheck } from './checks-listed.ts';
 import { subnetsOf } from './facts-engine-networks.ts';
 import type { DoctorFacts, EngineFacts } from './facts-types.ts';
@@ -10,9 +10,9 @@ const GiB = 2 ** 30;
 const MiB = 2 ** 20;
 
 /** Wraps a check that needs engine facts. It finds nothing if there is no engine. */
-const ofEngine =
-  (find: (engine: EngineFacts, facts: DoctorFacts) => readonly Ailment[]) =>
-  (facts: DoctorFacts): readonly Ailment[] =>
+const withEngineFacts =
+  (find: (engine: EngineFacts, facts: DoctorFacts) => readonly CheckProblem[]) =>
+  (facts: DoctorFacts): readonly CheckProblem[] =>
     facts.engine === null ? [] : find(facts.engine, facts);
 
 /** The checks on the host machine, its container engine, and conflicts with other software on it. */
@@ -36,11 +36,11 @@ export const machineChecks: readonly Check[] = [
     why: 'Docker before 20.10 and Podman before 4 lack parts of the interface that Compose and paws-top use.',
     mend: 'Update the engine by your system’s packages.',
     source: 'docs.docker.com/engine/release-notes/20.10, docs.podman.io (compose)',
-    find: ofEngine(({ version }) => {
+    find: withEngineFacts(({ version }) => {
       const [, name = '', major = '0', minor = '0'] = /^(\w+) (\d+)\.(\d+)/.exec(version) ?? [];
-      const old = name === 'Podman' ? Number(major) < 4 : name === 'Docker' && olderThan(major, minor, 20, 10);
-      const ailment = { level: 'warning', subject: null, text: `${version} is too old`, how: 'GET /version' } as const;
-      return old ? [ailment] : [];
+      const old = name === 'Podman' ? Number(major) < 4 : name === 'Docker' && isOlderThan(major, minor, 20, 10);
+      const problem = { level: 'warning', subject: null, text: `${version} is too old`, how: 'GET /version' } as const;
+      return old ? [problem] : [];
     }),
   },
   {
@@ -50,7 +50,7 @@ export const machineChecks: readonly Check[] = [
     why: 'Without it no profile can be started, changed or taken down.',
     mend: 'Install Docker Compose v2 by your system’s packages, or let `paws-top up --install` do it on Debian and Ubuntu.',
     source: 'docs.docker.com/compose/install',
-    find: ofEngine(({ compose }) =>
+    find: withEngineFacts(({ compose }) =>
       compose !== null
         ? []
         : [
@@ -71,7 +71,7 @@ export const machineChecks: readonly Check[] = [
     mend: 'Free some memory, or run less: `paws-top profile minimal`.',
     elsewhere: 'Free some memory, or run less.',
     source: 'measured: the services use about a quarter of their limits (full: 0.6 GB of 2.5 GB)',
-    find: memoryAilments,
+    find: findLowMemory,
   },
   {
     id: 'machine.disk',
@@ -80,7 +80,7 @@ export const machineChecks: readonly Check[] = [
     why: 'On a full disk Postgres and etcd stop taking writes, and containers cannot be started.',
     mend: 'docker system prune',
     source: 'docs.docker.com/reference/cli/docker/system/prune; tried',
-    find: ofEngine(({ diskFreeBytes: free, diskTotalBytes: total, dataFolder }) => {
+    find: withEngineFacts(({ diskFreeBytes: free, diskTotalBytes: total, dataFolder }) => {
       if (free === null) return [];
       const share = total === null ? 1 : free / total;
       // On a large disk, less than 5 % free is still enough.
@@ -97,8 +97,8 @@ export const machineChecks: readonly Check[] = [
     mend: 'sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=65536',
     source: 'man7.org inotify(7), /proc interfaces',
     find: ({ machine: { inotifyInstances: instances, inotifyWatches: watches } }) => [
-      ...low('fs.inotify.max_user_instances', instances, 128),
-      ...low('fs.inotify.max_user_watches', watches, 8_192),
+      ...findLowSysctl('fs.inotify.max_user_instances', instances, 128),
+      ...findLowSysctl('fs.inotify.max_user_watches', watches, 8_192),
     ],
   },
   {
@@ -108,7 +108,7 @@ export const machineChecks: readonly Check[] = [
     why: 'After a sleep the clock of a virtual machine stays behind: leases look expired, logs are out of order, Sentinel goes into TILT.',
     mend: 'Restart the engine’s virtual machine (Docker Desktop: Restart; `podman machine stop && podman machine start`).',
     source: 'time_namespaces(7): containers have their kernel’s time of day; docker/for-mac issues on clock drift',
-    find: ofEngine(({ skewMs }) => {
+    find: withEngineFacts(({ skewMs }) => {
       if (skewMs === null || Math.abs(skewMs) < 2_000) return [];
       const text = `it is ${duration(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}`;
       const level = Math.abs(skewMs) < 30_000 ? 'warning' : 'bad';
@@ -124,7 +124,7 @@ export const machineChecks: readonly Check[] = [
     elsewhere:
       'Take the stack down, give its network another subnet in the compose file (networks, ipam, config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',
-    find: ofEngine(subnetAilments),
+    find: withEngineFacts(findSubnetOverlaps),
   },
   {
     id: 'machine.ports',
@@ -134,7 +134,7 @@ export const machineChecks: readonly Check[] = [
     mend: 'Stop the other, or choose another port in ./.env.',
     elsewhere: 'Stop the other, or publish another port in the compose file.',
     source: 'docs.docker.com/engine/network/port-publishing',
-    find: ofEngine(({ portsHeld }) =>
+    find: withEngineFacts(({ portsHeld }) =>
       portsHeld.map(({ port, service, by }) => ({
         level: 'bad',
         subject: service,
@@ -151,7 +151,7 @@ export const machineChecks: readonly Check[] = [
     mend: 'paws-top up',
     elsewhere: 'Take them out (iptables -t nat -D, with what was found), or restart the machine.',
     source: 'tried with Docker 20.10: an engine that was restarted forgets these rules when it removes the network',
-    find: ofEngine(({ staleRules }) =>
+    find: withEngineFacts(({ staleRules }) =>
       staleRules.length === 0
         ? []
         : [
@@ -171,10 +171,12 @@ export const machineChecks: readonly Check[] = [
     why: 'Without them nobody sees which container eats the machine, and limits may not hold.',
     mend: 'Switch to cgroup v2 (kernel parameter systemd.unified_cgroup_hierarchy=1), or mount the v1 controllers cpu, cpuacct and memory.',
     source: 'docs.docker.com/engine/containers/runmetrics; kernel.org cgroup-v2',
-    find: ofEngine(({ cgroup }, { seen }) => {
+    find: withEngineFacts(({ cgroup }, { seen }) => {
       const rows = seen?.report.containers.filter(({ state }) => state === 'running') ?? [];
-      const late = new Set(seen?.snapshot.containers.filter(({ usage }) => isLate(usage)).map(({ name }) => name));
-      const failed = rows.filter(({ name, reading }) => reading === 'failed' && !late.has(name));
+      const unresponsive = new Set(
+        seen?.snapshot.containers.filter(({ usage }) => isEngineUnresponsive(usage)).map(({ name }) => name),
+      );
+      const failed = rows.filter(({ name, reading }) => reading === 'failed' && !unresponsive.has(name));
       if (failed.length === 0) return [];
       const names = list(failed.map(({ name }) => name));
       const error = failed[0]?.error;
@@ -186,33 +188,33 @@ export const machineChecks: readonly Check[] = [
 ];
 
 /** True if a busy engine timed out or was unreachable, which does not indicate a cgroup problem. */
-const isLate = ({ problem }: Pick<Reading<unknown>, 'problem'>): boolean =>
+const isEngineUnresponsive = ({ problem }: Pick<Reading<unknown>, 'problem'>): boolean =>
   problem !== null && ['timeout', 'closed', 'refused', 'no-engine', 'unreachable'].includes(problem.kind);
 
-const olderThan = (major: string, minor: string, than: number, thanMinor: number): boolean =>
+const isOlderThan = (major: string, minor: string, than: number, thanMinor: number): boolean =>
   Number(major) < than || (Number(major) === than && Number(minor) < thanMinor);
 
-function low(setting: string, value: number | null, least: number): readonly Ailment[] {
-  if (value === null || value >= least) return [];
-  const text = `${value}, and ${least} is the least that suffices`;
+function findLowSysctl(setting: string, value: number | null, min: number): readonly CheckProblem[] {
+  if (value === null || value >= min) return [];
+  const text = `${value}, and ${min} is the least that suffices`;
   return [{ level: 'warning', subject: setting, text, how: `/proc/sys/${setting.replaceAll('.', '/')}` }];
 }
 
 /** Reports memory that is nearly exhausted, or too little for the profile's services that are not running yet. */
-function memoryAilments({ machine, engine, seen, compose, containers }: DoctorFacts): readonly Ailment[] {
+function findLowMemory({ machine, engine, seen, compose, containers }: DoctorFacts): readonly CheckProblem[] {
   const { availableBytes: available, memoryBytes: total } = machine;
   if (available === null || engine?.local === false) return [];
   const how = 'MemAvailable of /proc/meminfo';
   const running = new Set(containers.filter(({ pid }) => pid !== null).map(({ container }) => container.service));
   const profile = seen?.snapshot.profile ?? null;
   const services = (containers.length > 0 ? compose?.file.services : undefined) ?? [];
-  const lacking = services.filter(
+  const notRunning = services.filter(
     ({ name, profiles }) =>
       !running.has(name) && (profiles.length === 0 || (profile !== null && profiles.includes(profile))),
   );
-  const need = lacking.reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
+  const need = notRunning.reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
   if (need > available) {
-    const text = `${bytes(available)} can be had and ${list(lacking.map(({ name }) => name))} need about ${bytes(need)}`;
+    const text = `${bytes(available)} can be had and ${list(notRunning.map(({ name }) => name))} need about ${bytes(need)}`;
     return [{ level: 'bad', subject: null, text, how }];
   }
   if (available >= 256 * MiB || available >= total * 0.05) return [];
@@ -220,9 +222,9 @@ function memoryAilments({ machine, engine, seen, compose, containers }: DoctorFa
 }
 
 /** Returns the CIDR prefix length. If two networks contain an address, the longer prefix gets its packets. */
-const prefixOf = (cidr: string): number => Number(cidr.split('/')[1]);
+const prefixLengthOf = (cidr: string): number => Number(cidr.split('/')[1]);
 
-function subnetAilments({ networks, routes }: EngineFacts, { containers }: DoctorFacts): readonly Ailment[] {
+function findSubnetOverlaps({ networks, routes }: EngineFacts, { containers }: DoctorFacts): readonly CheckProblem[] {
   const own = new Set(containers.flatMap((each) => each.networks.map(({ name }) => name)));
   const others = [
     ...networks
@@ -232,9 +234,9 @@ function subnetAilments({ networks, routes }: EngineFacts, { containers }: Docto
   ];
   return subnetsOf(networks, containers).flatMap((subnet) =>
     others
-      .filter(({ cidr }) => overlaps(cidr, subnet))
+      .filter(({ cidr }) => cidrsOverlap(cidr, subnet))
       .map(({ cidr, holder }) => ({
-        level: prefixOf(cidr) < prefixOf(subnet) ? 'warning' : 'bad',
+        level: prefixLengthOf(cidr) < prefixLengthOf(subnet) ? 'warning' : 'bad',
         subject: subnet,
         text: `it overlaps ${cidr}, ${holder}`,
         how: 'networks of the engine, and /proc/net/route',

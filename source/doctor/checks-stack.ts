@@ -4,9 +4,9 @@ import { systems } from '../systems/systems.ts';
 import { journalChecks } from './checks-journal.ts';
 import { restartChecks } from './checks-restarts.ts';
 
-const examinations = await Promise.all(
+const systemChecks = await Promise.all(
   Object.values<System>(systems).map(async ({ doctor }) => (await doctor?.())?.checks ?? []),
 );
 
 /** The checks based on what the members report, the containers' last log lines, and the fault journal. */
-export const stackChecks: readonly Check[] = [...examinations.flat(), ...restartChecks, ...journalChecks];
+export const stackChecks: readonly Check[] = [...systemChecks.flat(), ...restartChecks, ...journalChecks];

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { hostOf } from '../base/members.ts';
 import { isVerifying } from '../base/ssl-modes.ts';
-import { hostIn } from '../engine/address.ts';
+import { engineHostOf } from '../engine/address.ts';
 import type { Access, ContainerDetails, Endpoint, Engine } from '../engine/types.ts';
 import { withPort } from '../systems/find/ports.ts';
 import type { Check } from '../systems/kit/check.ts';
@@ -25,21 +25,21 @@ export const tlsCheck: Check = {
 };
 
 /** Returns the member connections that cross a network without verifying the server's identity. */
-export function findUnverified(
+export function findUnverifiedConnections(
   engine: Engine,
   access: readonly Access[],
   containers: readonly ContainerDetails[],
 ): readonly UnverifiedConnection[] {
-  return access.flatMap((way) => {
-    const { name } = way.member;
-    const id = containers.find(({ container }) => container.name === way.member.container)?.container.id ?? '';
+  return access.flatMap((connection) => {
+    const { name } = connection.member;
+    const id = containers.find(({ container }) => container.name === connection.member.container)?.container.id ?? '';
     const ports = [
-      { target: name, ...way },
-      ...(way.postgres ? [{ target: `PostgreSQL of ${name}`, ...way.postgres }] : []),
+      { target: name, ...connection },
+      ...(connection.postgres ? [{ target: `PostgreSQL of ${name}`, ...connection.postgres }] : []),
     ];
     return ports.flatMap(({ target, endpoint, credentials }) => {
       if (endpoint === null || isVerifying(endpoint.ssl?.mode)) return [];
-      const address = remoteAddress(engine.hosts?.of(id) ?? engine, way, endpoint);
+      const address = remoteAddress(engine.hosts?.of(id) ?? engine, connection, endpoint);
       const mode = endpoint.ssl?.mode ?? null;
       return address === null
         ? []
@@ -52,7 +52,7 @@ export function findUnverified(
 function remoteAddress(engine: Engine, { member }: Access, { via, host, port }: Endpoint): string | null {
   if (via === 'ssh') return null;
   if (via === 'exec') {
-    const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(hostIn(engine.address) ?? '');
+    const isExposed = engine.address.startsWith('tcp://') && !isThisMachine(engineHostOf(engine.address) ?? '');
     return isExposed ? `tunnel through ${engine.address}` : null;
   }
   const isListed = member.container === '';

@@ -1,19 +1,19 @@
 import { StackError, toProblem } from '../base/errors.ts';
 import type { ComposeProject } from '../engine/compose/compose.ts';
 import { engineTools } from '../engine/setup/setup.ts';
-import { advice } from '../engine/setup/setup-advice.ts';
+import { installInstructions } from '../engine/setup/setup-advice.ts';
 import { readMachine, withSystemPath } from '../engine/setup/setup-machine.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { survey } from '../systems/find/survey.ts';
-import { readUnstreamed } from '../systems/kit/facts-lines.ts';
-import { createUnread } from '../systems/kit/facts-unread.ts';
-import { findUnverified } from './checks-tls.ts';
+import { readBrokenReplicaLogs } from '../systems/kit/facts-lines.ts';
+import { createReadFailures } from '../systems/kit/facts-unread.ts';
+import { findUnverifiedConnections } from './checks-tls.ts';
 import { readEngineFacts } from './facts-engine.ts';
 import { readMachineFacts } from './facts-machine.ts';
-import { nothingExamined, readStackFacts } from './facts-stack.ts';
+import { emptyMemberFacts, readStackFacts } from './facts-stack.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
-export type FactsMeans = {
+export type DoctorFactsDependencies = {
   /** The value of `--host`. Null means auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
@@ -27,73 +27,86 @@ export type FactsMeans = {
 };
 
 /** Collects the input of all checks concurrently. If no engine responds, returns only the facts that do not need one. */
-export async function readFacts(means: FactsMeans): Promise<DoctorFacts> {
-  const seen = means.seen().catch(() => null);
+export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Promise<DoctorFacts> {
+  const seen = dependencies.seen().catch(() => null);
   const machine = readMachineFacts();
-  const blank = { ...nothingExamined, engine: null, containers: [], compose: null };
-  const without = async (error: unknown): Promise<DoctorFacts> => {
+  const blank = { ...emptyMemberFacts, engine: null, containers: [], compose: null };
+  const factsWithoutEngine = async (error: unknown): Promise<DoctorFacts> => {
     const unread = ['the engine and everything that runs on it: none answers'];
-    return { ...blank, seen: await seen, machine, noEngine: noEngine(error, means.env), lastLines: {}, unread };
+    return {
+      ...blank,
+      seen: await seen,
+      machine,
+      noEngine: describeMissingEngine(error, dependencies.env),
+      lastLines: {},
+      unread,
+    };
   };
-  const opened = await means.connect().catch((error: unknown) => error);
-  if (!isEngine(opened)) return without(opened);
+  const opened = await dependencies.connect().catch((error: unknown) => error);
+  if (!isEngine(opened)) return factsWithoutEngine(opened);
   try {
-    const [sight, read] = await Promise.all([seen, readAll(opened, means)]);
-    const unread = createUnread();
-    const more = await readUnstreamed(opened, { seen: sight, containers: read.containers }, unread);
+    const [state, read] = await Promise.all([seen, readAll(opened, dependencies)]);
+    const unread = createReadFailures();
+    const more = await readBrokenReplicaLogs(opened, { seen: state, containers: read.containers }, unread);
     const lastLines = { ...read.lastLines, ...more };
-    return { ...read, lastLines, unread: [...read.unread, ...unread.said()], seen: sight, machine };
+    return { ...read, lastLines, unread: [...read.unread, ...unread.said()], seen: state, machine };
   } catch (error) {
     // A `usage` error is a mistake in the project file, not an engine failure.
     if (!(error instanceof StackError) || error.kind === 'usage') throw error;
-    return await without(error); // the engine stopped responding
+    return await factsWithoutEngine(error); // the engine stopped responding
   } finally {
     opened.close();
   }
 }
 
-type Read = Omit<DoctorFacts, 'seen' | 'machine' | 'noEngine'>;
+type EngineDependentFacts = Omit<DoctorFacts, 'seen' | 'machine' | 'noEngine'>;
 
-async function readAll(engine: Engine, means: FactsMeans): Promise<Read> {
+async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): Promise<EngineDependentFacts> {
   const all = await engine.list();
-  const { topology, access } = await survey(engine, all, means);
+  const { topology, access } = await survey(engine, all, dependencies);
   if (engine.listed !== undefined) {
     const system = await readStackFacts({ engine, access, details: [] });
-    return { ...system, engine: null, unverified: findUnverified(engine, access, []), containers: [], compose: null };
+    return {
+      ...system,
+      engine: null,
+      unverified: findUnverifiedConnections(engine, access, []),
+      containers: [],
+      compose: null,
+    };
   }
   const names = new Set(topology.containers.map(({ name }) => name));
   const containers = all.filter(({ container }) => names.has(container.name));
   const unread: string[] = [];
-  const stack = containers[0]?.container.project ?? means.project;
-  const project = await means.compose(containers, stack).catch((error: unknown) => {
+  const stack = containers[0]?.container.project ?? dependencies.project;
+  const project = await dependencies.compose(containers, stack).catch((error: unknown) => {
     unread.push(`the compose file: ${toProblem(error).message}`);
     return null;
   });
-  const tools = engineTools(engine, means);
+  const tools = engineTools(engine, dependencies);
   const [surroundings, system] = await Promise.all([
-    readEngineFacts({ engine, ...tools, env: means.env, profile: topology.profile, all, containers, project }),
+    readEngineFacts({ engine, ...tools, env: dependencies.env, profile: topology.profile, all, containers, project }),
     readStackFacts({ engine, access, details: containers }),
   ]);
   return {
     ...system,
     engine: surroundings.engine,
-    unverified: findUnverified(engine, access, containers),
+    unverified: findUnverifiedConnections(engine, access, containers),
     containers,
-    compose: project && { file: project.file, ...(project.own ? {} : { again: againBy(project) }) },
+    compose: project && { file: project.file, ...(project.own ? {} : { again: composeUpCommand(project) }) },
     unread: [...unread, ...surroundings.unread, ...system.unread],
   };
 }
 
 /** Names the project and files explicitly: Compose only finds them if they are the defaults of the current directory. */
-const againBy = ({ name, path, overrides }: ComposeProject): string =>
+const composeUpCommand = ({ name, path, overrides }: ComposeProject): string =>
   `docker compose --project-name ${name} ${[path, ...overrides].map((each) => `--file ${each}`).join(' ')} up --detach`;
 
 const isEngine = (opened: unknown): opened is Engine =>
   typeof opened === 'object' && opened !== null && 'inspect' in opened;
 
-function noEngine(error: unknown, env: NodeJS.ProcessEnv): NonNullable<DoctorFacts['noEngine']> {
+function describeMissingEngine(error: unknown, env: NodeJS.ProcessEnv): NonNullable<DoctorFacts['noEngine']> {
   const said = toProblem(error).message;
   // Socket permission errors already include their remedy, and a wrong explicit address just needs to be replaced.
   if (error instanceof StackError && error.kind !== 'no-engine') return { said, advice: said };
-  return { said, advice: advice(readMachine(withSystemPath(env)), { engine: true, compose: false }) };
+  return { said, advice: installInstructions(readMachine(withSystemPath(env)), { engine: true, compose: false }) };
 }

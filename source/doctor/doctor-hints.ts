@@ -20,7 +20,7 @@ export function hintFor(
     findings.find(({ subject }) => subject !== null && names.has(subject)) ??
     findings.find(({ subject, area }) => subject === null && area === reason.system && reason.member === undefined);
   if (finding !== undefined) return `${finding.mend.split('\n').at(-1)?.trim()} (D)`;
-  return row === undefined ? null : knownRemedy(row, keys, isOurs(report));
+  return row === undefined ? null : knownRemedy(row, keys, isShippedStack(report));
 }
 
 /** A connected engine either runs no stack, or its containers cannot be read. */
@@ -37,19 +37,20 @@ function containerOf({ system, member }: Reason, report: Report): ContainerRow |
 }
 
 /** Recognizes the shipped stack by the images of its remaining containers. */
-const isOurs = ({ containers }: Report): boolean => containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
+const isShippedStack = ({ containers }: Report): boolean =>
+  containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
 
-function knownRemedy({ name, service, state, health }: ContainerRow, keys: boolean, ours: boolean): string | null {
-  const by = (key: string, command: string) => (keys ? `${key} on its row, or ${command}` : command);
+function knownRemedy({ name, service, state, health }: ContainerRow, keys: boolean, isShipped: boolean): string | null {
+  const withShortcut = (key: string, command: string) => (keys ? `${key} on its row, or ${command}` : command);
   switch (state) {
     case 'paused':
-      return by('x', `docker unpause ${name}`);
+      return withShortcut('x', `docker unpause ${name}`);
     case 'created':
     case 'exited':
     case 'dead':
-      return by('S', `docker start ${name}`);
+      return withShortcut('S', `docker start ${name}`);
     case 'missing':
-      return `${ours ? 'paws-top up' : `docker compose up --detach ${service ?? name}`} makes it again`;
+      return `${isShipped ? 'paws-top up' : `docker compose up --detach ${service ?? name}`} makes it again`;
     case 'restarting':
       return 'its logs say why it ends (l)';
     default:

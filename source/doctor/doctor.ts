@@ -1,6 +1,6 @@
 import { toProblem } from '../base/errors.ts';
 import { isShipped } from '../engine/compose/shipped.ts';
-import type { Probed } from '../stack/snapshot.ts';
+import type { ProbedMember } from '../stack/snapshot.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { Check, Diagnosis, Doctor, Finding } from '../systems/kit/check.ts';
 import type { DoctorFacts } from './facts-types.ts';
@@ -12,44 +12,44 @@ export function diagnose(
   { at, tookMs }: { readonly at: number; readonly tookMs: number },
 ): Diagnosis {
   // Without a stack, only the machine checks apply.
-  const made = checks.filter(({ area }) => area === 'machine' || (hasStack(facts) && isThere(area, facts)));
-  const findings = made.flatMap((check) => findingsOf(check, facts));
+  const applicable = checks.filter(({ area }) => area === 'machine' || (hasStack(facts) && isAreaPresent(area, facts)));
+  const findings = applicable.flatMap((check) => findingsOf(check, facts));
   const stack = facts.seen?.snapshot.stack ?? '';
   return {
     schema: 1,
     at: new Date(at).toISOString(),
     stack: !hasStack(facts) || stack === '' ? null : stack,
     tookMs: Math.round(tookMs),
-    checks: made.length,
+    checks: applicable.length,
     findings: findings.toSorted((a, b) => ranks[a.level] - ranks[b.level]),
     unread: facts.unread,
   };
 }
 
 /** Skips systems that the stack does not have. If the monitor has no state, any system may be present. */
-function isThere(area: Exclude<Check['area'], 'machine'>, { seen, containers }: DoctorFacts): boolean {
+function isAreaPresent(area: Exclude<Check['area'], 'machine'>, { seen, containers }: DoctorFacts): boolean {
   return area === 'containers' ? containers.length > 0 : seen === null || seen.snapshot[area] != null;
 }
 
 /** Members that a project file lists by address, without a container. */
-export const listedMembers = ({ seen }: DoctorFacts): readonly Probed<unknown>[] =>
+export const listedMembers = ({ seen }: DoctorFacts): readonly ProbedMember<unknown>[] =>
   systemNames
-    .flatMap<Probed<unknown>>((system) => seen?.snapshot[system] ?? [])
+    .flatMap<ProbedMember<unknown>>((system) => seen?.snapshot[system] ?? [])
     .filter(({ container }) => container === '');
 
 /** Members listed by address count as a stack, even without containers. */
 const hasStack = (facts: DoctorFacts): boolean => facts.containers.length > 0 || listedMembers(facts).length > 0;
 
 /** True for a custom stack. With no stack at all, remedies assume the shipped one. */
-const isForeign = (facts: DoctorFacts): boolean =>
+const isCustomStack = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ labels }) => isShipped(labels));
 
 const ranks: Readonly<Record<Finding['level'], number>> = { bad: 0, warning: 1 };
 
 function findingsOf(check: Check, facts: DoctorFacts): readonly Finding[] {
   const { id, area, what, why, source } = check;
-  const usual = isForeign(facts) ? (check.elsewhere ?? check.mend) : check.mend;
-  return check.find(facts).map(({ level, subject, text, how, mend = usual }) => {
+  const defaultFix = isCustomStack(facts) ? (check.elsewhere ?? check.mend) : check.mend;
+  return check.find(facts).map(({ level, subject, text, how, mend = defaultFix }) => {
     return { check: id, area, what, level, subject, text, how, why, mend, source };
   });
 }
@@ -58,13 +58,13 @@ function findingsOf(check: Check, facts: DoctorFacts): readonly Finding[] {
 export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
   const listeners = new Set<() => void>();
   let latest: Diagnosis | null = null;
-  let looking: Promise<Diagnosis> | null = null;
+  let inFlight: Promise<Diagnosis> | null = null;
   let trouble: string | null = null;
-  const tell = (): void => {
+  const notifyListeners = (): void => {
     for (const listener of listeners) listener();
   };
 
-  const look = async (): Promise<Diagnosis> => {
+  const runExamination = async (): Promise<Diagnosis> => {
     try {
       latest = await examination();
       trouble = null;
@@ -73,18 +73,18 @@ export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
       trouble = toProblem(error).message;
       throw error;
     } finally {
-      looking = null;
-      tell();
+      inFlight = null;
+      notifyListeners();
     }
   };
 
   return {
     examine() {
-      if (looking !== null) return looking;
-      const begun = look();
-      looking = begun;
-      tell();
-      return begun;
+      if (inFlight !== null) return inFlight;
+      const run = runExamination();
+      inFlight = run;
+      notifyListeners();
+      return run;
     },
     latest: {
       get: () => latest,
@@ -93,6 +93,6 @@ export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
         return () => listeners.delete(listener);
       },
     },
-    doing: () => ({ looking: looking !== null, trouble }),
+    doing: () => ({ looking: inFlight !== null, trouble }),
   };
 }

@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
-import { type ComposeProject, composeOf } from '../engine/compose/compose.ts';
+import { type ComposeProject, createComposeRunner } from '../engine/compose/compose.ts';
 import { wouldRecreate } from '../engine/compose/compose-drift.ts';
 import { profilesOf } from '../engine/compose/compose-file.ts';
 import { imageStates } from '../engine/compose/images.ts';
 import { secretsFile } from '../engine/compose/secrets.ts';
-import type { Run } from '../engine/run.ts';
+import type { RunSubprocess } from '../engine/run.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { EngineFacts } from './facts-types.ts';
 
 /** Finds images that were built from outdated files, or were replaced after a container was created from them. */
 export async function readStaleImages(
-  cli: Run,
+  cli: RunSubprocess,
   project: ComposeProject | null,
   containers: readonly ContainerDetails[],
 ): Promise<EngineFacts['staleImages']> {
@@ -23,11 +23,15 @@ export async function readStaleImages(
   ]);
   const outdated = states.filter(({ state }) => state === 'stale');
   const suspects = containers.filter(({ container, labels }) => {
-    const now = ids.get(container.image);
-    const then = labels['com.docker.compose.image'];
-    return now !== undefined && then !== undefined && bare(now) !== bare(then);
+    const currentId = ids.get(container.image);
+    const labeledId = labels['com.docker.compose.image'];
+    return (
+      currentId !== undefined &&
+      labeledId !== undefined &&
+      stripSha256Prefix(currentId) !== stripSha256Prefix(labeledId)
+    );
   });
-  const replaced = await withoutCurrent(cli, suspects, ids);
+  const replaced = await filterReplaced(cli, suspects, ids);
   return [
     ...outdated.map(({ name }) => ({ image: name, why: 'it was built from other files than there are now' })),
     ...[...Map.groupBy(replaced, ({ container }) => container.image)].map(([image, users]) => ({
@@ -38,7 +42,7 @@ export async function readStaleImages(
 }
 
 type Platform = { readonly os?: string; readonly architecture?: string; readonly variant?: string };
-type Inspected = {
+type InspectedContainer = {
   readonly Id?: string;
   readonly Image?: string;
   readonly ImageManifestDescriptor?: { readonly digest?: string; readonly platform?: Platform };
@@ -49,18 +53,18 @@ type Inspected = {
  * label alone proves nothing: since Compose 5.4 it is the digest of one platform's manifest (pkg/compose/images.go),
  * while the containerd store uses the index digest as the image id (moby daemon/containerd/image_inspect.go).
  */
-async function withoutCurrent(
-  cli: Run,
+async function filterReplaced(
+  cli: RunSubprocess,
   suspects: readonly ContainerDetails[],
   ids: ReadonlyMap<string, string>,
 ): Promise<readonly ContainerDetails[]> {
   if (suspects.length === 0) return [];
   const { stdout } = await cli(['container', 'inspect', ...suspects.map(({ container }) => container.id)]);
-  const inspected: readonly Inspected[] = JSON.parse(stdout || '[]');
+  const inspected: readonly InspectedContainer[] = JSON.parse(stdout || '[]');
   const isCurrent = await Promise.all(
     suspects.map(async ({ container: { id, image } }) => {
       const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
-      if (bare(Image) === bare(ids.get(image) ?? '')) return true;
+      if (stripSha256Prefix(Image) === stripSha256Prefix(ids.get(image) ?? '')) return true;
       // A new attestation or a rebuild for another platform changes the index, but not this platform's image.
       return (
         manifest?.platform !== undefined && (await manifestDigest(cli, image, manifest.platform)) === manifest.digest
@@ -72,7 +76,7 @@ async function withoutCurrent(
 
 /** Returns the image's manifest digest for one platform. Null before Docker 28.1 (API 1.49), which lacks `--platform` here. */
 async function manifestDigest(
-  cli: Run,
+  cli: RunSubprocess,
   image: string,
   { os, architecture, variant }: Platform,
 ): Promise<string | null> {
@@ -82,10 +86,10 @@ async function manifestDigest(
   return found?.Descriptor?.digest ?? null;
 }
 
-const bare = (id: string): string => id.replace(/^sha256:/, '');
+const stripSha256Prefix = (id: string): string => id.replace(/^sha256:/, '');
 
 /** Maps each requested image name to its id, omitting images that do not exist. */
-async function imageIds(cli: Run, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
+async function imageIds(cli: RunSubprocess, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const tagged = names.filter((name) => !name.includes('@') && !/^(sha256:)?[0-9a-f]{12,64}$/.test(name));
   if (tagged.length === 0) return new Map();
   // The command fails if an image is missing, but still prints the others.
@@ -103,40 +107,40 @@ async function imageIds(cli: Run, names: readonly string[]): Promise<ReadonlyMap
 }
 
 /** Returns the containers that the next `up` would recreate. @throws StackError `precondition` if this cannot be determined */
-export async function readDrift(means: {
-  readonly run: Run;
+export async function readDrift(dependencies: {
+  readonly run: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   readonly compose: { readonly command: readonly string[]; readonly version: string } | null;
   readonly project: ComposeProject;
   readonly containers: readonly ContainerDetails[];
 }): Promise<EngineFacts['drifted']> {
-  const { run, env, compose, project, containers } = means;
-  const made = containers.filter(({ labels }) => labels[hashLabel] !== undefined);
-  if (compose === null || made.length === 0) return [];
+  const { run, env, compose, project, containers } = dependencies;
+  const composeContainers = containers.filter(({ labels }) => labels[hashLabel] !== undefined);
+  if (compose === null || composeContainers.length === 0) return [];
   // Each Compose version computes the config hash differently, so hashes from another version prove nothing.
-  const other = made
+  const otherVersion = composeContainers
     .map(({ labels }) => labels['com.docker.compose.version'])
-    .find((used) => !sameVersion(used, compose.version));
-  if (other !== undefined) {
-    throw new StackError('precondition', `Compose ${other} made them and this is ${compose.version}`);
+    .find((used) => !isSameVersion(used, compose.version));
+  if (otherVersion !== undefined) {
+    throw new StackError('precondition', `Compose ${otherVersion} made them and this is ${compose.version}`);
   }
   const { requiredVariables } = project.file;
   const missing = requiredVariables.filter((name) => project.variables[name] === undefined);
   if (project.own && missing.length > 0 && !existsSync(secretsFile(env, project.name))) {
     throw new StackError('precondition', 'the passwords they were made with are not on this machine');
   }
-  const ask = composeOf(run, { ...compose, project, env, profiles: profilesOf(project.file) });
+  const runCompose = createComposeRunner(run, { ...compose, project, env, profiles: profilesOf(project.file) });
   const known = new Set(project.file.services.map(({ name }) => name));
-  const ours = made.flatMap(({ container: { name, service } }) =>
+  const ours = composeContainers.flatMap(({ container: { name, service } }) =>
     service !== null && known.has(service) ? [{ container: name, service }] : [],
   );
   const services = [...new Set(ours.map(({ service }) => service))];
-  const anew = new Set(await wouldRecreate(ask, services));
-  return ours.filter(({ container }) => anew.has(container));
+  const recreated = new Set(await wouldRecreate(runCompose, services));
+  return ours.filter(({ container }) => recreated.has(container));
 }
 
 const hashLabel = 'com.docker.compose.config-hash';
 
 /** Ignores suffixes, so `2.26.1` in a label matches a distribution's build `2.26.1-4`. */
-const sameVersion = (used: string | undefined, here: string): boolean =>
-  used === undefined || /^\d+\.\d+\.\d+/.exec(used)?.[0] === /^\d+\.\d+\.\d+/.exec(here)?.[0];
+const isSameVersion = (used: string | undefined, installed: string): boolean =>
+  used === undefined || /^\d+\.\d+\.\d+/.exec(used)?.[0] === /^\d+\.\d+\.\d+/.exec(installed)?.[0];

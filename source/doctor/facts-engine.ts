@@ -6,18 +6,18 @@ import { servicesOf } from '../engine/compose/compose-file.ts';
 import { canListen, publisherOf } from '../engine/compose/preflight.ts';
 import { listenerOn } from '../engine/compose/preflight-listener.ts';
 import { type EngineNetwork, hostRoutes, parseNetworks } from '../engine/compose/preflight-network.ts';
-import { lastLines, type Run } from '../engine/run.ts';
+import { lastLines, type RunSubprocess } from '../engine/run.ts';
 import { readStaleRules } from '../engine/stale-rules.ts';
 import type { ContainerDetails, Engine } from '../engine/types.ts';
 import { readDrift, readStaleImages } from './facts-engine-images.ts';
 import { subnetsOf } from './facts-engine-networks.ts';
 import type { EngineFacts } from './facts-types.ts';
 
-export type EngineMeans = {
+export type EngineFactsDependencies = {
   readonly engine: Engine;
   /** `run` runs any program; `cli` runs `docker` or `podman`. Both are configured for this engine. */
-  readonly run: Run;
-  readonly cli: Run;
+  readonly run: RunSubprocess;
+  readonly cli: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   /** The active Compose profile. */
   readonly profile: string | null;
@@ -28,47 +28,51 @@ export type EngineMeans = {
 };
 
 /** An idle machine responds within a second; the rest is margin for a busy one. */
-const deadlineMs = 5_000;
+const commandTimeoutMs = 5_000;
 
 /** Wraps `run` to throw on timeout, so that the partial output of a killed program never becomes a finding. */
-const answering =
-  (run: Run): Run =>
+const withCommandTimeout =
+  (run: RunSubprocess): RunSubprocess =>
   async (argv, options) => {
-    const result = await run(argv, { timeoutMs: deadlineMs, ...options });
+    const result = await run(argv, { timeoutMs: commandTimeoutMs, ...options });
     if (result.exitCode !== 124) return result;
-    throw new StackError('timeout', `no answer within ${(options?.timeoutMs ?? deadlineMs) / 1_000} s`);
+    throw new StackError('timeout', `no answer within ${(options?.timeoutMs ?? commandTimeoutMs) / 1_000} s`);
   };
 
 /** Reads facts about the engine and its host concurrently. Never throws: failures are listed in `unread`. */
 export async function readEngineFacts(
-  means: EngineMeans,
+  dependencies: EngineFactsDependencies,
 ): Promise<{ readonly engine: EngineFacts; readonly unread: readonly string[] }> {
-  const { engine, env, project, containers } = means;
-  const [run, cli] = [answering(means.run), answering(means.cli)];
+  const { engine, env, project, containers } = dependencies;
+  const [run, cli] = [withCommandTimeout(dependencies.run), withCommandTimeout(dependencies.cli)];
   const unread: string[] = [];
-  const reading = async <T>(what: string, read: Promise<T>, otherwise: T): Promise<T> =>
+  const readOrDefault = async <T>(what: string, read: Promise<T>, fallback: T): Promise<T> =>
     read.catch((error: unknown) => {
       unread.push(`${what}: ${toProblem(error).message}`);
-      return otherwise;
+      return fallback;
     });
 
   const compose = findCompose((argv) => run(argv));
   const drift = async () =>
     project === null ? [] : readDrift({ run, env, compose: await compose, project, containers });
   const [version, info, skew, networks, portsHeld, staleImages, drifted, found] = await Promise.all([
-    reading('the engine’s version', engine.version(), ''),
-    reading('what the engine says of itself', infoOf(cli), unknownInfo),
-    reading('the engine’s clock', engine.skew(), null),
-    reading('networks of the engine', networksOf(cli), []),
-    reading('ports', portsOf(means), []),
-    reading('images', readStaleImages(cli, project, containers), []),
-    reading('whether the containers are what the compose file says', drift(), []),
-    reading('Compose', compose, undefined),
+    readOrDefault('the engine’s version', engine.version(), ''),
+    readOrDefault('what the engine says of itself', readEngineInfo(cli), unknownInfo),
+    readOrDefault('the engine’s clock', engine.skew(), null),
+    readOrDefault('networks of the engine', networksOf(cli), []),
+    readOrDefault('ports', findHeldPorts(dependencies), []),
+    readOrDefault('images', readStaleImages(cli, project, containers), []),
+    readOrDefault('whether the containers are what the compose file says', drift(), []),
+    readOrDefault('Compose', compose, undefined),
   ]);
-  const own = subnetsOf(networks, containers);
+  const stackSubnets = subnetsOf(networks, containers);
   const [disk, rules] = await Promise.all([
-    reading('free room where the engine keeps its data', engine.local ? diskOf(info.dataFolder) : nothing(), null),
-    engine.local ? reading('address rewriting rules', readStaleRules(run, own), []) : [],
+    readOrDefault(
+      'free room where the engine keeps its data',
+      engine.local ? readDiskSpace(info.dataFolder) : resolveNull(),
+      null,
+    ),
+    engine.local ? readOrDefault('address rewriting rules', readStaleRules(run, stackSubnets), []) : [],
   ]);
   if (rules === null) unread.push('address rewriting rules of this machine: only root may read them (iptables-save)');
   return {
@@ -82,43 +86,46 @@ export async function readEngineFacts(
       diskTotalBytes: disk?.totalBytes ?? null,
       skewMs: skew === null ? null : Math.round(skew.ms),
       networks: networks.map(({ name, project: of, subnets }) => ({ name, project: of, subnets })),
-      routes: engine.local ? routesBeside(networks) : [],
-      outOfMemoryKills: engine.local ? killsAmong(containers) : {},
+      routes: engine.local ? nonEngineRoutes(networks) : [],
+      outOfMemoryKills: engine.local ? countOomKills(containers) : {},
       portsHeld,
       staleImages,
       // A replaced image also makes Compose recreate a container, but that is reported as a stale image.
-      drifted: drifted.filter(({ container }) => !ofImages(staleImages, containers).has(container)),
+      drifted: drifted.filter(({ container }) => !containersUsingImages(staleImages, containers).has(container)),
       staleRules: rules ?? [],
     },
     unread,
   };
 }
 
-function killsAmong(containers: readonly ContainerDetails[]): EngineFacts['outOfMemoryKills'] {
+function countOomKills(containers: readonly ContainerDetails[]): EngineFacts['outOfMemoryKills'] {
   const kills = containers.map(({ container: { id, name }, pid }) => {
     return [name, pid === null ? 0 : (outOfMemoryKills(id, pid) ?? 0)] as const;
   });
   return Object.fromEntries(kills.filter(([, count]) => count > 0));
 }
 
-const ofImages = (images: EngineFacts['staleImages'], containers: readonly ContainerDetails[]): ReadonlySet<string> => {
+const containersUsingImages = (
+  images: EngineFacts['staleImages'],
+  containers: readonly ContainerDetails[],
+): ReadonlySet<string> => {
   const stale = new Set(images.map(({ image }) => image));
   return new Set(containers.flatMap(({ container }) => (stale.has(container.image) ? [container.name] : [])));
 };
 
-const nothing = async (): Promise<null> => null;
+const resolveNull = async (): Promise<null> => null;
 
-type Info = { readonly cgroup: string | null; readonly dataFolder: string | null };
-const unknownInfo: Info = { cgroup: null, dataFolder: null };
+type EngineInfo = { readonly cgroup: string | null; readonly dataFolder: string | null };
+const unknownInfo: EngineInfo = { cgroup: null, dataFolder: null };
 
-async function infoOf(cli: Run): Promise<Info> {
+async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
   const info = await cli(['info', '--format', '{{json .}}']);
   if (info.exitCode !== 0) throw new StackError('rejected', lastLines(info, 1));
   return parseInfo(info.stdout);
 }
 
 /** Parses the JSON output of `docker info` or `podman info`. */
-function parseInfo(json: string): Info {
+function parseInfo(json: string): EngineInfo {
   const info: {
     CgroupVersion?: string;
     DockerRootDir?: string;
@@ -129,19 +136,19 @@ function parseInfo(json: string): Info {
   return { cgroup: cgroup || null, dataFolder: info.DockerRootDir || info.store?.graphRoot || null };
 }
 
-async function networksOf(cli: Run): Promise<readonly EngineNetwork[]> {
+async function networksOf(cli: RunSubprocess): Promise<readonly EngineNetwork[]> {
   const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
   const inspected = await cli(['network', 'inspect', ...ids]);
   if (inspected.exitCode !== 0 && inspected.stdout === '') throw new StackError('rejected', lastLines(inspected, 1));
   return parseNetworks(inspected.stdout);
 }
 
-function routesBeside(networks: readonly EngineNetwork[]): EngineFacts['routes'] {
+function nonEngineRoutes(networks: readonly EngineNetwork[]): EngineFacts['routes'] {
   const bridges = new Set(networks.map(({ bridge }) => bridge));
   return hostRoutes().filter(({ device }) => !bridges.has(device));
 }
 
-async function diskOf(folder: string | null): Promise<{ freeBytes: number; totalBytes: number } | null> {
+async function readDiskSpace(folder: string | null): Promise<{ freeBytes: number; totalBytes: number } | null> {
   if (folder === null) return null;
   const { bavail, blocks, bsize } = await statfs(folder).catch((cause: unknown) => {
     throw new StackError('not-permitted', `${folder} cannot be looked at`, { cause });
@@ -153,7 +160,13 @@ async function diskOf(folder: string | null): Promise<{ freeBytes: number; total
  * Finds published ports that another process holds, for the profile's services that are not running. Running and
  * restarting containers are skipped, as they hold their own ports. Without a stack, checks all services.
  */
-async function portsOf({ engine, project, profile, all, containers }: EngineMeans): Promise<EngineFacts['portsHeld']> {
+async function findHeldPorts({
+  engine,
+  project,
+  profile,
+  all,
+  containers,
+}: EngineFactsDependencies): Promise<EngineFacts['portsHeld']> {
   if (project === null) return [];
   const services = containers.length === 0 ? project.file.services : servicesOf(project.file, profile);
   const ours = all.filter(({ container }) => container.project === project.name);

@@ -1,12 +1,12 @@
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { readText } from '../engine/surroundings.ts';
+import { readTextOrNull } from '../engine/surroundings.ts';
 import type { MachineFacts } from './facts-types.ts';
 
 /** Reads this machine's memory and inotify limits. Tests can point `root` at a fake file system. Never throws. */
 export function readMachineFacts(root = '/'): MachineFacts {
-  const inotify = (name: string) => numberOf(readText(join(root, 'proc/sys/fs/inotify', name)));
+  const inotify = (name: string) => numberOf(readTextOrNull(join(root, 'proc/sys/fs/inotify', name)));
   return {
     platform: process.platform,
     memoryBytes: totalmem(),

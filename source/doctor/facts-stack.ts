@@ -2,14 +2,14 @@ import { list } from '../base/format.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { readLastLines } from '../systems/kit/facts-lines.ts';
-import { createUnread } from '../systems/kit/facts-unread.ts';
+import { createReadFailures } from '../systems/kit/facts-unread.ts';
 import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { DoctorFacts, Examined } from './facts-types.ts';
+import type { DoctorFacts, MemberFactsBySystem } from './facts-types.ts';
 
-export type StackFacts = Examined & Pick<DoctorFacts, 'lastLines' | 'unread'>;
+export type StackFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLines' | 'unread'>;
 
-type Means = {
+type StackFactsDependencies = {
   readonly engine: Engine;
   readonly access: readonly Access[];
   /** The containers of the stack. */
@@ -19,35 +19,44 @@ type Means = {
 };
 
 /** The per-system facts when no member could be queried. */
-export const nothingExamined = Object.fromEntries(systemNames.map((name) => [name, []])) as unknown as Examined;
+export const emptyMemberFacts = Object.fromEntries(
+  systemNames.map((name) => [name, []]),
+) as unknown as MemberFactsBySystem;
 
 /**
  * Queries all running members concurrently for the facts that their checks need. Never throws: facts that could not be
  * read are omitted and listed in `unread`.
  */
-export async function readStackFacts({ engine, access, details, now = Date.now }: Means): Promise<StackFacts> {
-  const unread = createUnread();
+export async function readStackFacts({
+  engine,
+  access,
+  details,
+  now = Date.now,
+}: StackFactsDependencies): Promise<StackFacts> {
+  const unread = createReadFailures();
   const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
   if (listed.length > 0) {
     unread.say(`The machines, logs and configuration files of ${list(listed)}: only their addresses are known`);
   }
-  const of = (system: string): readonly ExaminedMember[] =>
+  const membersOfSystem = (system: string): readonly ExaminedMember[] =>
     access
       .filter(({ member }) => member.system === system)
-      .flatMap((way): ExaminedMember[] => {
-        if (way.member.container === '') return [{ engine, access: way, details: null }];
-        const behind = details.find(({ container }) => container.name === way.member.container);
-        return behind?.container.state === 'running' ? [{ engine, access: way, details: behind }] : [];
+      .flatMap((connection): ExaminedMember[] => {
+        if (connection.member.container === '') return [{ engine, access: connection, details: null }];
+        const memberContainer = details.find(({ container }) => container.name === connection.member.container);
+        return memberContainer?.container.state === 'running'
+          ? [{ engine, access: connection, details: memberContainer }]
+          : [];
       });
   const examine = async ([name, { doctor }]: [string, System]) => {
-    const among = of(name);
+    const among = membersOfSystem(name);
     const examination = among.length === 0 ? undefined : await doctor?.();
-    const read = among.map((asked) => examination?.read?.(asked, { among, now: now(), unread }) ?? null);
+    const read = among.map((member) => examination?.read?.(member, { among, now: now(), unread }) ?? null);
     return [name, (await Promise.all(read)).filter((facts) => facts !== null)] as const;
   };
   const [read, lastLines] = await Promise.all([
     Promise.all(Object.entries<System>(systems).map(examine)),
     readLastLines(engine, details, now(), unread),
   ]);
-  return { ...(Object.fromEntries(read) as unknown as Examined), lastLines, unread: unread.said() };
+  return { ...(Object.fromEntries(read) as unknown as MemberFactsBySystem), lastLines, unread: unread.said() };
 }

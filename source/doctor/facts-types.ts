@@ -1,10 +1,10 @@
 import type { SslMode } from '../base/ssl-modes.ts';
-import type { System } from '../base/topology.ts';
+import type { SystemName } from '../base/topology.ts';
 import type { ComposeFile } from '../engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import type { Shapes } from '../systems/systems.ts';
+import type { TypesBySystem } from '../systems/systems.ts';
 
 /** The input of all doctor checks. Facts that could not be read are null or empty, and are listed in `unread`. */
 export type DoctorFacts = {
@@ -26,7 +26,7 @@ export type DoctorFacts = {
   /** Absent if the members are unknown. */
   readonly unverified?: readonly UnverifiedConnection[];
   readonly unread: readonly string[];
-} & Examined;
+} & MemberFactsBySystem;
 
 /** A connection to a member that leaves this machine without verifying the server. */
 export type UnverifiedConnection = {
@@ -39,10 +39,10 @@ export type UnverifiedConnection = {
   readonly hasPassword: boolean;
 };
 
-type ExaminedOf<S> = S extends { readonly examined: infer One } ? One : never;
+type MemberFactsOf<S> = S extends { readonly examined: infer One } ? One : never;
 
 /** For each system, the facts of every member that was queried. */
-export type Examined = { readonly [Kind in System]: readonly ExaminedOf<Shapes[Kind]>[] };
+export type MemberFactsBySystem = { readonly [Kind in SystemName]: readonly MemberFactsOf<TypesBySystem[Kind]>[] };
 
 /** Sizes are in bytes. Null means unknown on this machine. */
 export type MachineFacts = {

@@ -1,4 +1,4 @@
-import type { Breakable } from '../systems/kit/drills/breakable.ts';
+import type { DrillSupport } from '../systems/kit/drills/breakable.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
@@ -7,6 +7,6 @@ const loaded = await Promise.all(
 );
 
 /** Each system's drill support, by system name. All of it is loaded when this module is first imported. */
-export const breakables: ReadonlyMap<string, Breakable> = new Map(
+export const drillSupportBySystem: ReadonlyMap<string, DrillSupport> = new Map(
   loaded.flatMap(([name, breakable]) => (breakable === undefined ? [] : [[name, breakable] as const])),
 );

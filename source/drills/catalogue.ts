@@ -1,32 +1,32 @@
 import { list } from '../base/format.ts';
-import { type Held, mended, newLeader } from '../systems/kit/drills/breakable.ts';
+import { type ExpectationOverrides, holdUntilRecovered, newLeader } from '../systems/kit/drills/breakable.ts';
 import { isNetworkFault } from '../systems/kit/drills/fault-kinds.ts';
-import type { Drill, Expectation, Measured, Selector } from '../systems/kit/drills/types.ts';
+import type { Drill, Expectation, MeasuredSystem, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems, systemTitle } from '../systems/systems.ts';
-import { breakables } from './breakables.ts';
+import { drillSupportBySystem } from './breakables.ts';
 import { measuredSystems, systemsInOrder, writesOf } from './measured.ts';
 
 /** Applies `held` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
-export function expected(system: Measured, held: Held): Expectation {
+export function buildExpectation(system: MeasuredSystem, held: ExpectationOverrides): Expectation {
   const { targetMs, loss } = writesOf(system);
   const { change, ...rest } = held;
   return { targetMs, change, loss, outage: 'expected', ...rest };
 }
 
-const own: readonly Drill[] = systemsInOrder().flatMap((name) =>
-  (breakables.get(name)?.drills ?? []).map((sketch) => ({
-    ...sketch,
+const systemDrills: readonly Drill[] = systemsInOrder().flatMap((name) =>
+  (drillSupportBySystem.get(name)?.drills ?? []).map((definition) => ({
+    ...definition,
     expects: Object.fromEntries(
-      Object.entries(sketch.expects).map(([system, held]) => [system, expected(system, held)]),
+      Object.entries(definition.expects).map(([system, held]) => [system, buildExpectation(system, held)]),
     ),
   })),
 );
 /** True for drills that only degrade the network. */
-const slows = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkFault(fault));
+const isNetworkOnly = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkFault(fault));
 
 /** The leader role of each system that accepts writes, in registration order. */
 const leaders = Object.keys(systems).flatMap((system) => {
-  const [role] = Object.keys(breakables.get(system)?.roles ?? {});
+  const [role] = Object.keys(drillSupportBySystem.get(system)?.roles ?? {});
   return role === undefined || !measuredSystems().includes(system) ? [] : [{ system, role }];
 });
 const cascade: Drill = {
@@ -35,11 +35,15 @@ const cascade: Drill = {
   does: `Kills ${list(leaders.map(({ system, role }) => `the ${systemTitle(system)} ${role}`))} at once.`,
   breaks: leaders.map(({ system, role }) => ({
     fault: { kind: 'kill' },
-    target: `${system}.${role}` satisfies Selector,
+    target: `${system}.${role}` satisfies TargetSelector,
   })),
-  expects: Object.fromEntries(leaders.map(({ system }) => [system, expected(system, newLeader)])),
-  ...mended,
+  expects: Object.fromEntries(leaders.map(({ system }) => [system, buildExpectation(system, newLeader)])),
+  ...holdUntilRecovered,
 };
 
 /** All built-in drills, in the order used wherever they are listed. */
-export const catalogue: readonly Drill[] = [...own.filter((drill) => !slows(drill)), ...own.filter(slows), cascade];
+export const drillCatalogue: readonly Drill[] = [
+  ...systemDrills.filter((drill) => !isNetworkOnly(drill)),
+  ...systemDrills.filter(isNetworkOnly),
+  cascade,
+];

@@ -6,40 +6,40 @@ import { type Path, parseUserDocument, quote } from '../engine/files/document.ts
 import { validate } from '../engine/files/validate.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type {
-  Break,
   Drill,
   Expectation,
   Fault,
+  FaultInjection,
   Limits,
   LimitsBySystem,
-  Measured,
-  Seen,
-  Selector,
+  MeasuredSystem,
+  StackState,
+  TargetSelector,
 } from '../systems/kit/drills/types.ts';
-import { catalogue, expected } from './catalogue.ts';
+import { buildExpectation, drillCatalogue } from './catalogue.ts';
 import { findDrill } from './choose.ts';
-import { noFacts } from './facts.ts';
-import { type Condition, drillFileSchema, type FaultEntry, type StepEntry } from './file/schema.ts';
-import { fitted } from './fit.ts';
-import { measuredSystems, membersOf, toldBy } from './measured.ts';
-import { requestCalled } from './requests.ts';
-import { roleOf, selectors, systemOf } from './targets.ts';
+import { emptyDrillFacts } from './facts.ts';
+import { drillFileSchema, type FaultEntry, type StepEntry, type WaitCondition } from './file/schema.ts';
+import { adaptDrillToStack } from './fit.ts';
+import { measuredSystemOf, measuredSystems, membersOf } from './measured.ts';
+import { findRequestFault } from './requests.ts';
+import { roleOf, roleSelectors, systemOf } from './targets.ts';
 
-export type { Condition };
+export type { WaitCondition };
 
 /** `drill` is a built-in id, an id with a member (`slow-network:redis2`), or a drill defined in the file. */
 export type ChainStep =
   | { readonly kind: 'drill'; readonly drill: string | Drill; readonly limits: LimitsBySystem }
   | { readonly kind: 'wait'; readonly ms: number }
-  | { readonly kind: 'until'; readonly condition: Condition; readonly withinMs: number };
+  | { readonly kind: 'until'; readonly condition: WaitCondition; readonly withinMs: number };
 
 export type Chain = { readonly name: string; readonly steps: readonly ChainStep[]; readonly apps: readonly App[] };
 
 /** The stack that a drill file will run on. `hasApps` is true if flags or the project file configure an application. */
-export type ChainStack = { readonly seen: Seen; readonly hasApps: boolean };
+export type ChainStack = { readonly seen: StackState; readonly hasApps: boolean };
 
 /** `fail` takes a path relative to the step or fault being read. */
-type Context = { readonly stack: ChainStack | undefined; fail(path: Path, problem: string): never };
+type ParseContext = { readonly stack: ChainStack | undefined; fail(path: Path, problem: string): never };
 
 const defaultWithinMs = 60_000;
 
@@ -56,21 +56,21 @@ export function parseChain(text: string, path: string, stack?: ChainStack): Chai
   const file = validate(drillFileSchema, document);
   const name = file.name ?? basename(path, extname(path));
   const apps = file.app ?? [];
-  const context: Context = {
+  const context: ParseContext = {
     stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 },
     fail: document.fail,
   };
-  const steps = file.steps.map((entry, index) => stepOf(entry, name, index + 1, within(context, 'steps', index)));
+  const steps = file.steps.map((entry, index) => stepOf(entry, name, index + 1, childContext(context, 'steps', index)));
   if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'at least one step must be a drill or a break');
   return { name, steps, apps };
 }
 
-const within = ({ stack, fail }: Context, ...parent: Path): Context => ({
+const childContext = ({ stack, fail }: ParseContext, ...parent: Path): ParseContext => ({
   stack,
   fail: (path, problem) => fail([...parent, ...path], problem),
 });
 
-function stepOf(entry: StepEntry, chain: string, number: number, context: Context): ChainStep {
+function stepOf(entry: StepEntry, chain: string, number: number, context: ParseContext): ChainStep {
   const { stack, fail } = context;
   if ('wait' in entry) return { kind: 'wait', ms: entry.wait };
   if ('until' in entry) {
@@ -86,15 +86,15 @@ function stepOf(entry: StepEntry, chain: string, number: number, context: Contex
   return { kind: 'drill', drill, limits };
 }
 
-function idOf(typed: string, { fail }: Context): string {
+function idOf(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
-  const known = catalogue.map(({ id }) => id);
+  const known = drillCatalogue.map(({ id }) => id);
   if (!known.includes(name.toLowerCase())) fail(['drill'], `there is no drill ${quote(name)}${suggest(name, known)}`);
   return [name.toLowerCase(), ...member].join(':');
 }
 
 /** Rejects limits on anything the step does not measure, since they would always fail, and only after the fault. */
-function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainStack, { fail }: Context): void {
+function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainStack, { fail }: ParseContext): void {
   const { seen, hasApps } = stack;
   let drill: Drill;
   try {
@@ -103,7 +103,7 @@ function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainS
     if (error instanceof StackError) fail(['drill'], error.message);
     throw error;
   }
-  const measured = Object.keys(fitted(drill, seen, noFacts).expects);
+  const measured = Object.keys(adaptDrillToStack(drill, seen, emptyDrillFacts).expects);
   for (const system of measuredSystems().filter((each) => each in limits && !measured.includes(each))) {
     const reason =
       membersOf(seen.snapshot, system).length === 0
@@ -121,25 +121,27 @@ function customDrill(
   entry: Extract<StepEntry, { break: unknown }>,
   chain: string,
   number: number,
-  context: Context,
+  context: ParseContext,
 ): Drill {
   const breaks =
     'target' in entry
       ? [breakOf({ ...entry, fault: entry.break }, context)]
-      : entry.break.map((fault, index) => breakOf(fault, within(context, 'break', index)));
+      : entry.break.map((fault, index) => breakOf(fault, childContext(context, 'break', index)));
   const limits = entry.expect ?? {};
-  const byRole = breaks.flatMap(({ target }) => (typeof target === 'string' ? [toldBy(roleOf(target).system)] : []));
+  const byRole = breaks.flatMap(({ target }) =>
+    typeof target === 'string' ? [measuredSystemOf(roleOf(target).system)] : [],
+  );
   const explicit = measuredSystems().filter((system) => system in limits || byRole.includes(system));
-  const seen = context.stack?.seen;
+  const state = context.stack?.seen;
   const byMember = breaks.flatMap(({ target }) =>
-    typeof target === 'string' || seen === undefined ? [] : [toldBy(systemOf(target.member, seen) ?? '')],
+    typeof target === 'string' || state === undefined ? [] : [measuredSystemOf(systemOf(target.member, state) ?? '')],
   );
   const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
-  if (measured.length === 0 && seen !== undefined) {
+  if (measured.length === 0 && state !== undefined) {
     context.fail(['break'], 'the target does not show which system to measure; name one under "expect"');
   }
   const beyondTolerance = entry['beyond-tolerance'] ?? false;
-  const hold = entry.hold ?? (breaks.some(({ fault }) => requestCalled(fault.kind) === null) ? 'recovered' : 'none');
+  const hold = entry.hold ?? (breaks.some(({ fault }) => findRequestFault(fault.kind) === null) ? 'recovered' : 'none');
   return {
     id: `${slug(chain)}-${number}`,
     label: `step ${number}`,
@@ -153,7 +155,7 @@ function customDrill(
   };
 }
 
-const describeBreak = ({ fault, target, afterMs }: Break): string =>
+const describeBreak = ({ fault, target, afterMs }: FaultInjection): string =>
   `${fault.kind} of ${typeof target === 'string' ? target : target.member}${afterMs === undefined ? '' : ` after ${afterMs / 1000} s`}`;
 
 const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof FaultEntry)[]>>> = {
@@ -163,17 +165,20 @@ const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof Fau
   rate: ['kbit'],
 };
 
-function breakOf(entry: FaultEntry, context: Context): Break {
-  const own = optionsByFault[entry.fault] ?? [];
+function breakOf(entry: FaultEntry, context: ParseContext): FaultInjection {
+  const allowedOptions = optionsByFault[entry.fault] ?? [];
   for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
-    if (entry[key] === undefined || own.includes(key)) continue;
-    context.fail([key], `${entry.fault} takes no "${key}"${own.length === 0 ? '' : `; it takes ${own.join(' and ')}`}`);
+    if (entry[key] === undefined || allowedOptions.includes(key)) continue;
+    context.fail(
+      [key],
+      `${entry.fault} takes no "${key}"${allowedOptions.length === 0 ? '' : `; it takes ${allowedOptions.join(' and ')}`}`,
+    );
   }
   const target = targetOf(entry.target, context);
   return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
 }
 
-function faultOf(entry: FaultEntry, { fail }: Context): Fault {
+function faultOf(entry: FaultEntry, { fail }: ParseContext): Fault {
   const required = (key: 'delay' | 'percent' | 'kbit'): number => entry[key] ?? fail([], `"${key}" is missing`);
   const { fault: kind } = entry;
   switch (kind) {
@@ -191,27 +196,27 @@ function faultOf(entry: FaultEntry, { fail }: Context): Fault {
 }
 
 /** Parses a role, else a member name. Member names can contain dots too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
-function targetOf(word: string, { stack, fail }: Context): Selector {
-  const role = selectors().find((selector) => selector === word.toLowerCase());
+function targetOf(word: string, { stack, fail }: ParseContext): TargetSelector {
+  const role = roleSelectors().find((selector) => selector === word.toLowerCase());
   if (role !== undefined) return role;
   if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(word))) {
-    fail(['target'], `there is no role ${quote(word)}${suggest(word, selectors())}`);
+    fail(['target'], `there is no role ${quote(word)}${suggest(word, roleSelectors())}`);
   }
   if (stack !== undefined && systemOf(word, stack.seen) === null) {
     const members = systemNames.flatMap((system) => membersOf(stack.seen.snapshot, system).map(({ name }) => name));
-    fail(['target'], `there is no member ${quote(word)}${suggest(word, [...members, ...selectors()])}`);
+    fail(['target'], `there is no member ${quote(word)}${suggest(word, [...members, ...roleSelectors()])}`);
   }
   return { member: word };
 }
 
 /** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */
-function expectationOf(system: Measured, { writableMs, lost }: Limits, beyondTolerance: boolean): Expectation {
-  const usual = expected(system, {
+function expectationOf(system: MeasuredSystem, { writableMs, lost }: Limits, beyondTolerance: boolean): Expectation {
+  const defaults = buildExpectation(system, {
     change: 'either',
     loss: lost === 0 ? 'none' : 'as-configured',
     outage: beyondTolerance ? 'until-healed' : 'expected',
   });
-  return { ...usual, targetMs: writableMs ?? usual.targetMs };
+  return { ...defaults, targetMs: writableMs ?? defaults.targetMs };
 }
 
 const slug = (name: string): string =>

@@ -4,10 +4,11 @@ import type { Engine, EngineEvent, Skew } from '../engine/types.ts';
  * Converts epoch ms to this process's monotonic clock using their current offset, so earlier wall clock changes do not
  * matter. `skewMs` is how far ahead the source clock is. Accurate to about 1 ms.
  */
-export const monotonicOf = (epochMs: number, skewMs = 0): number => epochMs - skewMs + (performance.now() - Date.now());
+export const toMonotonicMs = (epochMs: number, skewMs = 0): number =>
+  epochMs - skewMs + (performance.now() - Date.now());
 
 /** The event buffer's limit. A drill only waits for a few events. */
-const mostKept = 1_000;
+const maxBufferedEvents = 1_000;
 /** Clocks are read in whole ms, and a remote clock is only known to within about half a round trip. */
 const slackMs = 2;
 
@@ -27,20 +28,20 @@ export type InjectionWatch = {
 /** Buffers the engine's container events, so that a fault is timestamped by its event rather than by our API call. */
 export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): InjectionWatch {
   const closing = new AbortController();
-  const waiting = new Set<() => void>();
-  const seen: EngineEvent[] = [];
+  const waiters = new Set<() => void>();
+  const events: EngineEvent[] = [];
   let skew: Skew = { ms: 0, halfTripMs: 0 };
 
-  const listening = new Promise<void>((opened, lost) => {
+  const listening = new Promise<void>((onOpen, onError) => {
     const listen = async (): Promise<void> => {
-      for await (const event of engine.events(closing.signal, opened)) {
-        seen.push(event);
-        if (seen.length > mostKept) seen.shift();
-        for (const look of waiting) look();
+      for await (const event of engine.events(closing.signal, onOpen)) {
+        events.push(event);
+        if (events.length > maxBufferedEvents) events.shift();
+        for (const checkEvents of waiters) checkEvents();
       }
     };
     // If the stream fails later, pending `timeOf` calls resolve with null when they time out.
-    listen().catch(lost);
+    listen().catch(onError);
   });
   const measure = async (): Promise<void> => {
     skew = await engine.skew();
@@ -55,19 +56,19 @@ export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): Injecti
       new Promise((resolve) => {
         const settle = (at: number | null): void => {
           clearTimeout(timer);
-          waiting.delete(look);
+          waiters.delete(checkEvents);
           resolve(at);
         };
-        const look = (): void => {
+        const checkEvents = (): void => {
           const since = sinceEpochMs + skew.ms - skew.halfTripMs - slackMs;
-          const found = seen.find(
+          const found = events.find(
             (event) => event.containerId === containerId && event.at >= since && actions.includes(event.action),
           );
           if (found !== undefined) settle(found.at);
         };
         const timer = setTimeout(() => settle(null), waitMs);
-        waiting.add(look);
-        look();
+        waiters.add(checkEvents);
+        checkEvents();
       }),
     close() {
       closing.abort();

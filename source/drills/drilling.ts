@@ -1,14 +1,21 @@
 import type { App } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
-import type { Drill, DrillPlan, DrillReport, Facts, Ground, Seen } from '../systems/kit/drills/types.ts';
-import { noFacts, readFacts, readNetem } from './facts.ts';
+import type {
+  Drill,
+  DrillContext,
+  DrillFacts,
+  DrillPlan,
+  DrillReport,
+  StackState,
+} from '../systems/kit/drills/types.ts';
+import { emptyDrillFacts, readDrillFacts, readNetem } from './facts.ts';
 import { openJournal } from './journal/journal.ts';
 import { planDrill } from './plan.ts';
-import { keepReport } from './report/history.ts';
+import { saveDrillReport } from './report/history.ts';
 import { runDrill } from './run.ts';
 
-export type DrillingOptions = {
-  readonly ground: Ground;
+export type DrillRunnerOptions = {
+  readonly ground: DrillContext;
   /** The command line that starts this program as the watchdog. */
   readonly deadManArgv: readonly string[];
   /** Builds the helper image that network faults need, unless it exists. */
@@ -16,43 +23,43 @@ export type DrillingOptions = {
 };
 
 /** Plans drills for one stack from the known facts, runs them one at a time, and saves each report. */
-export type Drilling = {
-  plan(drill: Drill, seen: Seen): DrillPlan;
+export type DrillRunner = {
+  plan(drill: Drill, state: StackState): DrillPlan;
   /** Rereads the journal and the engine. With `network`, also checks whether the kernel supports netem. */
   refresh(network: boolean, onStep?: (text: string) => void): Promise<void>;
-  facts(): Facts;
+  facts(): DrillFacts;
   run(
     plan: DrillPlan,
-    how: Pick<Parameters<typeof runDrill>[0], 'perSecond' | 'onProgress' | 'signal'> & {
+    runOptions: Pick<Parameters<typeof runDrill>[0], 'perSecond' | 'onProgress' | 'signal'> & {
       /** If absent or empty, the project's applications are used. */
       readonly apps?: readonly App[];
     },
   ): Promise<DrillReport>;
 };
 
-export function openDrilling({ ground, deadManArgv, ensureNettools }: DrillingOptions): Drilling {
+export function createDrillRunner({ ground, deadManArgv, ensureNettools }: DrillRunnerOptions): DrillRunner {
   const { env, project, engine } = ground;
   const journal = openJournal({ env, project });
-  let facts: Facts = noFacts;
+  let facts: DrillFacts = emptyDrillFacts;
 
   return {
-    plan: (drill, seen) => planDrill(drill, seen, facts),
+    plan: (drill, state) => planDrill(drill, state, facts),
     facts: () => facts,
     async refresh(network, onStep = () => {}) {
-      facts = await readFacts(ground, journal, facts);
+      facts = await readDrillFacts(ground, journal, facts);
       if (!network || facts.netem !== null) return;
       await ensureNettools(onStep);
       facts = { ...facts, netem: await readNetem(engine, project) };
     },
-    async run(plan, how) {
+    async run(plan, runOptions) {
       const lookAgain = async () => {
-        facts = await readFacts(ground, journal, facts).catch(() => facts);
+        facts = await readDrillFacts(ground, journal, facts).catch(() => facts);
       };
-      const replan = (seen: Seen, last: Partial<Facts>) =>
-        planDrill(plan.drill, seen, { ...facts, ...last, running: null });
-      const apps = async () => (how.apps?.length ? how.apps : ground.apps());
+      const replan = (state: StackState, last: Partial<DrillFacts>) =>
+        planDrill(plan.drill, state, { ...facts, ...last, running: null });
+      const apps = async () => (runOptions.apps?.length ? runOptions.apps : ground.apps());
       const report = await runDrill({
-        ...how,
+        ...runOptions,
         apps,
         plan,
         lookAgain,
@@ -63,7 +70,7 @@ export function openDrilling({ ground, deadManArgv, ensureNettools }: DrillingOp
         ensureNettools,
       });
       try {
-        await keepReport(env, project, report);
+        await saveDrillReport(env, project, report);
         return report;
       } catch (error) {
         // Return the measurements even though saving failed.

@@ -1,13 +1,13 @@
 import type { App } from '../base/app.ts';
 import { StackError } from '../base/errors.ts';
 import { createStore } from '../monitor/store.ts';
-import type { DrillPlan, DrillProgress, Drills, JournalEntry, Seen } from '../systems/kit/drills/types.ts';
-import type { Drilling } from './drilling.ts';
+import type { DrillPlan, DrillProgress, Drills, JournalEntry, StackState } from '../systems/kit/drills/types.ts';
+import type { DrillRunner } from './drilling.ts';
 
 /** The lazily loaded dependencies for planning and running drills. */
-export type Means = {
-  readonly drilling: Drilling;
-  readonly plans: (seen: Seen) => readonly DrillPlan[];
+export type DrillControllerDependencies = {
+  readonly drilling: DrillRunner;
+  readonly plans: (state: StackState) => readonly DrillPlan[];
   /** Returns the applications to health-check during a drill. */
   readonly apps: () => Promise<readonly App[]>;
   /** Undoes the faults in the journal, and returns messages that describe what was done. */
@@ -18,30 +18,30 @@ export type Means = {
 
 /** Creates the TUI's drill controller. Its dependencies are loaded and connected once, on first use. */
 export function createDrills(options: {
-  readonly open: () => Promise<Means>;
+  readonly open: () => Promise<DrillControllerDependencies>;
   /** The left-behind journal entries found at startup. */
   readonly left: readonly JournalEntry[];
   readonly perSecond: number;
 }): Drills {
-  let means: Means | null = null;
-  let opening: Promise<Means> | null = null;
+  let dependencies: DrillControllerDependencies | null = null;
+  let opening: Promise<DrillControllerDependencies> | null = null;
   let left = options.left;
   let apps: readonly App[] = [];
   let appNames: readonly string[] = [];
   const progress = createStore<DrillProgress>();
   let running: { readonly stop: AbortController; readonly ended: Promise<unknown> } | null = null;
 
-  const open = async (): Promise<Means> => {
+  const open = async (): Promise<DrillControllerDependencies> => {
     opening ??= options.open();
     try {
-      means = await opening;
-      return means;
+      dependencies = await opening;
+      return dependencies;
     } catch (error) {
       opening = null;
       throw error;
     }
   };
-  const look = async ({ drilling, leftBehind }: Means): Promise<void> => {
+  const refreshFacts = async ({ drilling, leftBehind }: DrillControllerDependencies): Promise<void> => {
     left = await leftBehind();
     // Skip this during a drill: its own faults are in the journal, and no other drill could start anyway.
     if (running !== null) return;
@@ -51,23 +51,23 @@ export function createDrills(options: {
   };
 
   return {
-    plans: (seen) => means?.plans(seen) ?? null,
+    plans: (state) => dependencies?.plans(state) ?? null,
     async refresh() {
       const opened = await open();
-      await look(opened);
-      const [found, { nameOf }] = await Promise.all([opened.apps(), import('./app/app.ts')]);
+      await refreshFacts(opened);
+      const [found, { redactedAppName }] = await Promise.all([opened.apps(), import('./app/app.ts')]);
       apps = found;
-      appNames = found.map(nameOf);
+      appNames = found.map(redactedAppName);
     },
     progress,
     asks: () => appNames,
     start(plan) {
       if (running !== null)
         throw new StackError('precondition', `${progress.get()?.plan.drill.id ?? 'a drill'} still runs`);
-      if (means === null) throw new StackError('precondition', 'the engine is still being looked at: try again');
+      if (dependencies === null) throw new StackError('precondition', 'the engine is still being looked at: try again');
       const stop = new AbortController();
-      const how = { apps, perSecond: options.perSecond, onProgress: progress.publish, signal: stop.signal };
-      const ended = means.drilling.run(plan, how).finally(() => {
+      const runOptions = { apps, perSecond: options.perSecond, onProgress: progress.publish, signal: stop.signal };
+      const ended = dependencies.drilling.run(plan, runOptions).finally(() => {
         running = null;
       });
       running = { stop, ended };
@@ -84,9 +84,9 @@ export function createDrills(options: {
     journal: () => left,
     async heal() {
       const opened = await open();
-      const said = await opened.heal();
-      await look(opened);
-      return said;
+      const messages = await opened.heal();
+      await refreshFacts(opened);
+      return messages;
     },
   };
 }

@@ -1,13 +1,13 @@
 import process from 'node:process';
 import type { Access, Engine } from '../engine/types.ts';
-import type { DrillPlan, Facts, Ground, JournalEntry } from '../systems/kit/drills/types.ts';
-import { breakables } from './breakables.ts';
+import type { DrillContext, DrillFacts, DrillPlan, JournalEntry } from '../systems/kit/drills/types.ts';
+import { drillSupportBySystem } from './breakables.ts';
 import { hasNetem } from './faults/fault-network.ts';
-import { isLeftBehind, isOfLedgers } from './journal/heal.ts';
+import { isLedgerOnlyEntry, isLeftBehind } from './journal/heal.ts';
 import { isOnEngine, type Journal } from './journal/journal.ts';
 
 /** The initial facts, before anything has been read. */
-export const noFacts: Facts = {
+export const emptyDrillFacts: DrillFacts = {
   netem: null,
   remote: null,
   journal: [],
@@ -15,28 +15,28 @@ export const noFacts: Facts = {
 };
 
 /** Reads the planning facts that a snapshot lacks. Keeps `netem` from `before`, since the kernel does not change. */
-export async function readFacts(ground: Ground, journal: Journal, before: Facts): Promise<Facts> {
-  const { engine, project } = ground;
-  const access = await ground.survey();
+export async function readDrillFacts(context: DrillContext, journal: Journal, before: DrillFacts): Promise<DrillFacts> {
+  const { engine, project } = context;
+  const access = await context.survey();
   const [details, listed] = await Promise.all([engine.list(), journal.list()]);
   const entries = listed.entries.filter(
-    (entry) => entry.project === project && isOnEngine(ground.env, entry, engine.address),
+    (entry) => entry.project === project && isOnEngine(context.env, entry, engine.address),
   );
-  const left = await Promise.all(entries.map((entry) => isLeftBehind(entry, Date.now())));
+  const isAbandoned = await Promise.all(entries.map((entry) => isLeftBehind(entry, Date.now())));
   // Ledger rows that this process's earlier drill could not delete do not block a new drill.
-  const isRest = (entry: JournalEntry) =>
-    entry.undo.length > 0 && isOfLedgers(entry) && entry.owner.pid === process.pid;
-  const living = entries.find((entry, index) => !left[index] && !isRest(entry));
-  const told = [...breakables].map(([system, { facts }]) => {
+  const isOwnLedgerLeftover = (entry: JournalEntry) =>
+    entry.undo.length > 0 && isLedgerOnlyEntry(entry) && entry.owner.pid === process.pid;
+  const activeEntry = entries.find((entry, index) => !isAbandoned[index] && !isOwnLedgerLeftover(entry));
+  const systemFacts = [...drillSupportBySystem].map(([system, { facts }]) => {
     const names = new Set(access.flatMap(({ member }) => (member.system === system ? [member.container] : [])));
     return facts?.(details.filter(({ container }) => names.has(container.name)));
   });
   return {
-    ...Object.assign({}, ...told),
+    ...Object.assign({}, ...systemFacts),
     netem: before.netem,
     remote: engine.local ? null : engine.machine.name,
-    journal: entries.filter((_, index) => left[index]),
-    running: living === undefined ? null : { pid: living.owner.pid, drill: living.drill },
+    journal: entries.filter((_, index) => isAbandoned[index]),
+    running: activeEntry === undefined ? null : { pid: activeEntry.owner.pid, drill: activeEntry.drill },
   };
 }
 
@@ -52,7 +52,10 @@ export async function readNetem(engine: Engine, project: string): Promise<boolea
 }
 
 /** Reads fast-changing facts just before the fault is injected, for the systems that the plan covers. */
-export async function lastFacts({ predictions }: DrillPlan, access: readonly Access[]): Promise<Partial<Facts>> {
-  const asked = Object.keys(predictions).map((system) => breakables.get(system)?.lastFacts?.(access));
-  return Object.assign({}, ...(await Promise.all(asked)));
+export async function readPreInjectionFacts(
+  { predictions }: DrillPlan,
+  access: readonly Access[],
+): Promise<Partial<DrillFacts>> {
+  const queries = Object.keys(predictions).map((system) => drillSupportBySystem.get(system)?.lastFacts?.(access));
+  return Object.assign({}, ...(await Promise.all(queries)));
 }

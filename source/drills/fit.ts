@@ -1,23 +1,23 @@
-import type { Drill, Expectation, Facts, Measured, Seen } from '../systems/kit/drills/types.ts';
-import { breakables } from './breakables.ts';
-import { hostCuts } from './host-cut.ts';
-import { behind, measuredSystems, membersOf } from './measured.ts';
+import type { Drill, DrillFacts, Expectation, MeasuredSystem, StackState } from '../systems/kit/drills/types.ts';
+import { drillSupportBySystem } from './breakables.ts';
+import { hostPartitionDrills } from './host-cut.ts';
+import { backendSystemOf, measuredSystems, membersOf } from './measured.ts';
 import { withLongerTarget } from './report/expectations.ts';
 
 /** Adapts a drill to the live stack: the systems it can measure, their guarantees, and what the kernel supports. Idempotent. */
-export function fitted(drill: Drill, seen: Seen, facts: Facts): Drill {
+export function adaptDrillToStack(drill: Drill, state: StackState, facts: DrillFacts): Drill {
   // Recompute host partitions, because the leaders on a host change between runs.
-  let changed = hostCuts(seen).find(({ id }) => id === drill.id) ?? drill;
-  for (const { adapt } of breakables.values()) changed = adapt?.(changed, seen, facts) ?? changed;
-  const expects: Record<Measured, Expectation> = {};
+  let adapted = hostPartitionDrills(state).find(({ id }) => id === drill.id) ?? drill;
+  for (const { adapt } of drillSupportBySystem.values()) adapted = adapt?.(adapted, state, facts) ?? adapted;
+  const expects: Record<MeasuredSystem, Expectation> = {};
   for (const system of measuredSystems()) {
-    if (membersOf(seen.snapshot, system).length === 0) continue;
-    const own = changed.expects[system];
-    const others = expects[behind(system)];
-    if (own !== undefined) expects[system] = withLongerTarget(own, drill.limits?.[system]);
+    if (membersOf(state.snapshot, system).length === 0) continue;
+    const ownExpectation = adapted.expects[system];
+    const backendExpectation = expects[backendSystemOf(system)];
+    if (ownExpectation !== undefined) expects[system] = withLongerTarget(ownExpectation, drill.limits?.[system]);
     // A proxy inherits its backend's expectation, except for the leader change, which is checked on the backend.
-    else if (others !== undefined)
-      expects[system] = withLongerTarget({ ...others, change: 'either' }, drill.limits?.[system]);
+    else if (backendExpectation !== undefined)
+      expects[system] = withLongerTarget({ ...backendExpectation, change: 'either' }, drill.limits?.[system]);
   }
-  return { ...changed, expects };
+  return { ...adapted, expects };
 }

@@ -1,37 +1,37 @@
-import type { Attempt, Counts } from '../systems/kit/drills/types.ts';
+import type { WriteAttempt, WriteCounts } from '../systems/kit/drills/types.ts';
 
-type Outcome = NonNullable<Attempt['outcome']>;
-export type Noted = { -readonly [K in keyof Attempt]: Attempt[K] };
+type AttemptOutcome = NonNullable<WriteAttempt['outcome']>;
+export type MutableAttempt = { -readonly [K in keyof WriteAttempt]: WriteAttempt[K] };
 
 /** Records each write attempt before it is sent, and then its outcome. */
-export type Notebook = {
-  readonly attempts: readonly Attempt[];
-  counts(): Counts;
+export type AttemptLog = {
+  readonly attempts: readonly WriteAttempt[];
+  counts(): WriteCounts;
   /** Records a new attempt that is about to be sent. Returns null if the log is full. */
-  note(member: string, viaOld: boolean): Noted | null;
+  note(member: string, viaOld: boolean): MutableAttempt | null;
   isFull(): boolean;
   /** Records an attempt's outcome. Later calls for the same attempt are ignored. */
-  end(attempt: Noted, answer: { readonly outcome: Outcome; readonly why?: string }): void;
+  end(attempt: MutableAttempt, result: { readonly outcome: AttemptOutcome; readonly why?: string }): void;
   /** Whether another member has acknowledged a write since this member last did. */
   isSuperseded(member: string): boolean;
-  onEnd(listener: (attempt: Attempt) => void): void;
+  onEnd(listener: (attempt: WriteAttempt) => void): void;
 };
 
-export function openNotebook(run: string, most: number): Notebook {
-  const attempts: Noted[] = [];
+export function createAttemptLog(run: string, maxAttempts: number): AttemptLog {
+  const attempts: MutableAttempt[] = [];
   const counts = { attempted: 0, acked: 0, failed: 0, indeterminate: 0 };
   const lastAck = new Map<string, number>();
-  const listeners: ((attempt: Attempt) => void)[] = [];
+  const listeners: ((attempt: WriteAttempt) => void)[] = [];
 
   return {
     attempts,
     counts: () => ({ ...counts }),
-    isFull: () => attempts.length >= most,
+    isFull: () => attempts.length >= maxAttempts,
     note(member, viaOld) {
-      if (attempts.length >= most) return null;
+      if (attempts.length >= maxAttempts) return null;
       const id = `${run}-${attempts.length + 1}`;
       const sentAt = performance.now();
-      const attempt: Noted = { id, member, sentAt, endedAt: null, outcome: null, viaOld, why: null };
+      const attempt: MutableAttempt = { id, member, sentAt, endedAt: null, outcome: null, viaOld, why: null };
       attempts.push(attempt);
       counts.attempted += 1;
       return attempt;
@@ -46,8 +46,8 @@ export function openNotebook(run: string, most: number): Notebook {
       for (const listener of listeners) listener(attempt);
     },
     isSuperseded(member) {
-      const own = lastAck.get(member) ?? Number.NEGATIVE_INFINITY;
-      return [...lastAck].some(([other, at]) => other !== member && at > own);
+      const ownLastAck = lastAck.get(member) ?? Number.NEGATIVE_INFINITY;
+      return [...lastAck].some(([other, at]) => other !== member && at > ownLastAck);
     },
     onEnd(listener) {
       listeners.push(listener);

@@ -1,17 +1,17 @@
 import { countdown } from '../base/countdown.ts';
-import type { Answer, LedgerStore, Line } from '../systems/kit/drills/ledger-store.ts';
+import type { LedgerConnection, LedgerStore, WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
 import { messageOf } from '../systems/kit/failures.ts';
-import type { Notebook, Noted } from './ledger-notes.ts';
+import type { AttemptLog, MutableAttempt } from './ledger-notes.ts';
 
 /** The write interval after so many consecutive timeouts that the server might run out of processes. */
-const hungEveryMs = { primary: 2000, old: 5000 };
+const backoffIntervalMs = { primary: 2000, old: 5000 };
 /**
  * If any member accepts writes, a write that hangs this long no longer blocks the next. A write sent while there was no
  * leader may never be answered, and would stretch the measured outage to its timeout.
  */
-const movesOnMs = 150;
+const unblockAfterMs = 150;
 
-export type Writer = {
+export type LedgerWriter = {
   readonly member: string;
   isBusy(): boolean;
   /** Starts a turn (a write or a writability check) unless one is in progress. Returns true if it began with a write attempt. */
@@ -22,142 +22,142 @@ export type Writer = {
   close(): void;
 };
 
-type Circumstances = {
+type WriterOptions = {
   readonly store: LedgerStore;
   readonly member: string;
   readonly deadlineMs: number;
-  readonly notebook: Notebook;
+  readonly notebook: AttemptLog;
 };
 
 /**
  * Writes to one member over one connection, one operation at a time unless one hangs. Each turn attempts a write if the
  * member is believed to be writable, and otherwise checks whether it has become writable.
  */
-export function openWriter({ store, member, deadlineMs, notebook }: Circumstances): Writer {
+export function openLedgerWriter({ store, member, deadlineMs, notebook }: WriterOptions): LedgerWriter {
   const stopping = new AbortController();
   const running = new Set<Promise<void>>();
-  let line: Line | null = null;
+  let current: LedgerConnection | null = null;
   /** The connections that have passed the writability check. */
-  const standing = new WeakSet<Line>();
+  const verified = new WeakSet<LedgerConnection>();
   /** A connection opened while the member was healthy, which `insist` uses for writes without a timeout. */
-  let spare: { readonly line: Line; readonly ready: Promise<boolean> } | null = null;
-  let patient: Line | null = null;
+  let spare: { readonly line: LedgerConnection; readonly ready: Promise<boolean> } | null = null;
+  let noTimeoutConnection: LedgerConnection | null = null;
   /** A token for the turn in progress. */
   let busy: object | null = null;
-  let patientBusy = false;
+  let isNoTimeoutBusy = false;
   let writable = false;
   let insisted = false;
   let hung = { inRow: 0, at: 0 };
 
-  const drop = (one = line) => {
+  const drop = (one = current) => {
     one?.close();
-    if (one === line) line = null;
+    if (one === current) current = null;
   };
-  /** After `movesOnMs`, lets the next turn start without waiting for this one. */
-  const movingOn = (one: Line, free: () => void) =>
+  /** After `unblockAfterMs`, lets the next turn start without waiting for this one. */
+  const scheduleUnblock = (one: LedgerConnection, free: () => void) =>
     setTimeout(() => {
-      if (line === one) line = null;
+      if (current === one) current = null;
       free();
-    }, movesOnMs);
+    }, unblockAfterMs);
   const begin = (work: Promise<void>) => {
     running.add(work);
     work.finally(() => running.delete(work));
   };
 
-  const isSpared = () =>
+  const isBackingOff = () =>
     hung.inRow >= store.mostHung &&
-    performance.now() - hung.at < (notebook.isSuperseded(member) ? hungEveryMs.old : hungEveryMs.primary);
+    performance.now() - hung.at < (notebook.isSuperseded(member) ? backoffIntervalMs.old : backoffIntervalMs.primary);
 
   function turn(): boolean {
     if (stopping.signal.aborted) return false;
-    if (patient !== null && !patientBusy) begin(patientTurn(patient));
-    if (busy !== null || isSpared()) return false;
-    if (line?.isDead()) drop();
+    if (noTimeoutConnection !== null && !isNoTimeoutBusy) begin(turnWithoutTimeout(noTimeoutConnection));
+    if (busy !== null || isBackingOff()) return false;
+    if (current?.isDead()) drop();
     // Once another member accepts writes, an unreachable member is no longer assumed to be the primary.
-    if (line === null && notebook.isSuperseded(member)) writable = false;
+    if (current === null && notebook.isSuperseded(member)) writable = false;
     const attempt = writable || insisted ? notebook.note(member, insisted) : null;
     if (attempt === null && notebook.isFull()) return false;
-    const own = {};
-    busy = own;
+    const token = {};
+    busy = token;
     const free = () => {
-      if (busy === own) busy = null;
+      if (busy === token) busy = null;
     };
-    begin(impatientTurn(attempt, free).finally(free));
+    begin(turnWithTimeout(attempt, free).finally(free));
     return attempt !== null;
   }
 
-  async function impatientTurn(noted: Noted | null, free: () => void): Promise<void> {
-    let attempt = noted;
-    let until = performance.now() + deadlineMs;
-    const fresh = line === null;
-    const over = line ?? store.connect(member);
-    line = over;
+  async function turnWithTimeout(initialAttempt: MutableAttempt | null, free: () => void): Promise<void> {
+    let attempt = initialAttempt;
+    let deadline = performance.now() + deadlineMs;
+    const fresh = current === null;
+    const connection = current ?? store.connect(member);
+    current = connection;
     if (fresh || attempt === null) {
-      const movesOn = store.passes ? movingOn(over, free) : undefined;
+      const unblockTimer = store.passes ? scheduleUnblock(connection, free) : undefined;
       try {
-        writable = await before(over.check(), until);
+        writable = await withDeadline(connection.check(), deadline);
       } catch (error) {
-        drop(over);
+        drop(connection);
         if (attempt !== null) notebook.end(attempt, { outcome: 'failed', why: `not sent: ${messageOf(error)}` });
         return;
       } finally {
-        clearTimeout(movesOn);
+        clearTimeout(unblockTimer);
       }
       // Keep the first connection that succeeds. Otherwise a slow link would reconnect for every write.
       if (writable) {
-        if (store.passes && (line === null || !standing.has(line))) line = over;
-        standing.add(over);
+        if (store.passes && (current === null || !verified.has(current))) current = connection;
+        verified.add(connection);
       }
       if (!writable && !insisted) {
-        if (store.passes) turnedAway(over);
+        if (store.passes) dropReadOnlyConnection(connection);
         if (attempt !== null) notebook.end(attempt, { outcome: 'failed', why: 'not sent: it takes no writes' });
         return;
       }
       if (attempt === null) {
         if (store.spread || stopping.signal.aborted) {
-          if (over !== line) over.close();
+          if (connection !== current) connection.close();
           return;
         }
-        until = performance.now() + deadlineMs;
+        deadline = performance.now() + deadlineMs;
         attempt = notebook.note(member, insisted);
         if (attempt === null) return;
       }
     }
     // Through a proxy, a write hangs on the single backend server, just as it would on a direct connection.
-    const movesOn = store.spread && !store.passes ? movingOn(over, free) : undefined;
-    const answer = await before(over.write(attempt.id), until).catch(
-      (): Answer => ({ outcome: 'indeterminate', why: `no answer within ${deadlineMs} ms` }),
+    const movesOn = store.spread && !store.passes ? scheduleUnblock(connection, free) : undefined;
+    const result = await withDeadline(connection.write(attempt.id), deadline).catch(
+      (): WriteOutcome => ({ outcome: 'indeterminate', why: `no answer within ${deadlineMs} ms` }),
     );
     clearTimeout(movesOn);
-    settle(attempt, answer, over);
+    settle(attempt, result, connection);
   }
 
-  function settle(attempt: Noted, answer: Answer, over: Line): void {
-    notebook.end(attempt, answer);
-    if (over !== line) over.close();
-    if (answer.outcome === 'acked') {
+  function settle(attempt: MutableAttempt, result: WriteOutcome, connection: LedgerConnection): void {
+    notebook.end(attempt, result);
+    if (connection !== current) connection.close();
+    if (result.outcome === 'acked') {
       hung = { inRow: 0, at: 0 };
-      if (spare === null && !store.spread) holdSpare();
+      if (spare === null && !store.spread) openSpare();
       return;
     }
-    if (answer.outcome === 'indeterminate') {
+    if (result.outcome === 'indeterminate') {
       hung = { inRow: hung.inRow + 1, at: performance.now() };
-      drop(over);
-    } else if (answer.readOnly) {
+      drop(connection);
+    } else if (result.readOnly) {
       writable = false;
-      if (store.passes) turnedAway(over);
+      if (store.passes) dropReadOnlyConnection(connection);
     }
   }
 
   /** The proxy routed to a read-only server. Drop the connection, since the next one may reach another server. */
-  function turnedAway(over: Line): void {
-    drop(over);
+  function dropReadOnlyConnection(connection: LedgerConnection): void {
+    drop(connection);
     writable = true;
   }
 
-  function holdSpare() {
+  function openSpare() {
     const opened = store.connect(member);
-    const ready = before(opened.check(), performance.now() + deadlineMs).then(
+    const ready = withDeadline(opened.check(), performance.now() + deadlineMs).then(
       () => true,
       () => {
         opened.close();
@@ -168,20 +168,20 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     return spare;
   }
 
-  async function patientTurn(over: Line): Promise<void> {
-    const attempt = over.isDead() ? null : notebook.note(member, true);
-    patientBusy = true;
-    const answer = attempt === null ? null : await untilStopped(over.write(attempt.id), attempt.sentAt);
-    if (attempt !== null && answer !== null) notebook.end(attempt, answer);
-    if (answer?.outcome !== 'acked') {
-      over.close();
-      patient = null;
+  async function turnWithoutTimeout(connection: LedgerConnection): Promise<void> {
+    const attempt = connection.isDead() ? null : notebook.note(member, true);
+    isNoTimeoutBusy = true;
+    const result = attempt === null ? null : await untilStopped(connection.write(attempt.id), attempt.sentAt);
+    if (attempt !== null && result !== null) notebook.end(attempt, result);
+    if (result?.outcome !== 'acked') {
+      connection.close();
+      noTimeoutConnection = null;
     }
-    patientBusy = false;
+    isNoTimeoutBusy = false;
   }
 
   /** Waits without a timeout until writing stops, then for the remainder of the normal timeout. */
-  function untilStopped(write: Promise<Answer>, sentAt: number): Promise<Answer> {
+  function untilStopped(write: Promise<WriteOutcome>, sentAt: number): Promise<WriteOutcome> {
     return new Promise((resolve) => {
       let stop = () => {};
       const onStop = () => {
@@ -190,10 +190,10 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
       };
       if (stopping.signal.aborted) onStop();
       else stopping.signal.addEventListener('abort', onStop, { once: true });
-      write.then((answer) => {
+      write.then((result) => {
         stop();
         stopping.signal.removeEventListener('abort', onStop);
-        resolve(answer);
+        resolve(result);
       });
     });
   }
@@ -205,9 +205,9 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     insist() {
       if (insisted || store.spread) return;
       insisted = true;
-      const held = spare === null || spare.line.isDead() ? holdSpare() : spare;
+      const held = spare === null || spare.line.isDead() ? openSpare() : spare;
       held.ready.then((ready) => {
-        if (ready && !stopping.signal.aborted) patient = held.line;
+        if (ready && !stopping.signal.aborted) noTimeoutConnection = held.line;
       });
     },
     async stop() {
@@ -216,18 +216,18 @@ export function openWriter({ store, member, deadlineMs, notebook }: Circumstance
     },
     close() {
       stopping.abort();
-      for (const one of [line, spare?.line, patient]) one?.close();
+      for (const one of [current, spare?.line, noTimeoutConnection]) one?.close();
     },
   };
 }
 
 /** The minimum timeout, so that an operation has a chance to finish even if earlier steps used up the time. */
-const leastMs = 50;
+const minTimeoutMs = 50;
 
 /** Settles like `work`, or rejects at the deadline. The work itself continues until its connection is closed. */
-function before<T>(work: Promise<T>, until: number): Promise<T> {
+function withDeadline<T>(work: Promise<T>, deadline: number): Promise<T> {
   return new Promise((resolve, reject) => {
-    const left = Math.max(leastMs, until - performance.now());
+    const left = Math.max(minTimeoutMs, deadline - performance.now());
     const stop = countdown(left, () => reject(new Error('no answer in time')));
     work.then(resolve, reject).finally(stop);
   });

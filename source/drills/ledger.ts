@@ -1,16 +1,16 @@
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
 import type { Ledger, LedgerOptions } from '../systems/kit/drills/types.ts';
-import { openNotebook } from './ledger-notes.ts';
-import { openWriter } from './ledger-writer.ts';
+import { createAttemptLog } from './ledger-notes.ts';
+import { openLedgerWriter } from './ledger-writer.ts';
 
 /** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */
-export function keepLedger(store: LedgerStore, { access, run, perSecond, deadlineMs, most }: LedgerOptions): Ledger {
-  const notebook = openNotebook(run, most);
-  const writers = access.map(({ member: { name } }) => openWriter({ store, member: name, deadlineMs, notebook }));
+export function createLedger(store: LedgerStore, { access, run, perSecond, deadlineMs, most }: LedgerOptions): Ledger {
+  const notebook = createAttemptLog(run, most);
+  const writers = access.map(({ member: { name } }) => openLedgerWriter({ store, member: name, deadlineMs, notebook }));
   let timer: NodeJS.Timeout | null = null;
   let next = 0;
 
-  const giveTurns = () => {
+  const dispatchWrites = () => {
     if (!store.spread) {
       for (const writer of writers) writer.turn();
       return;
@@ -33,7 +33,7 @@ export function keepLedger(store: LedgerStore, { access, run, perSecond, deadlin
     };
     const fire = () => {
       if (notebook.isFull()) return;
-      giveTurns();
+      dispatchWrites();
       wait();
     };
     wait();

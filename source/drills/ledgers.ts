@@ -1,39 +1,41 @@
 import { StackError } from '../base/errors.ts';
 import type { Access, Engine } from '../engine/types.ts';
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
-import type { Ledger, LedgerOptions, Measured } from '../systems/kit/drills/types.ts';
-import { keepLedger } from './ledger.ts';
-import { behind, passing, writesOf } from './measured.ts';
+import type { Ledger, LedgerOptions, MeasuredSystem } from '../systems/kit/drills/types.ts';
+import { createLedger } from './ledger.ts';
+import { backendSystemOf, proxyWritesOf, writesOf } from './measured.ts';
 
 /** Creates a system's ledger, using only that system's members from `access`. Does not connect yet. */
-export async function openLedger(system: Measured, options: LedgerOptions): Promise<Ledger> {
-  const access = ofSystem(system, options.access);
-  return keepLedger(await openStore(system, options.run, access), { ...options, access });
+export async function openLedger(system: MeasuredSystem, options: LedgerOptions): Promise<Ledger> {
+  const access = reachableMembersOf(system, options.access);
+  return createLedger(await openStore(system, options.run, access), { ...options, access });
 }
 
 /**
  * Creates a proxy's ledger: writes go through the proxy, and are stored in and read back from the backend system.
  * Returns null if no write route through the proxy is known. @throws StackError if the proxy refuses the connection
  */
-export async function openLedgerThrough(
-  proxy: Measured,
+export async function openLedgerThroughProxy(
+  proxy: MeasuredSystem,
   options: LedgerOptions & { readonly engine: Engine },
 ): Promise<Ledger | null> {
   const { engine } = options;
-  const direct = ofSystem(behind(proxy), options.access);
+  const direct = reachableMembersOf(backendSystemOf(proxy), options.access);
   const details = await engine.list();
   const proxies = options.access.flatMap((access) => {
-    const its = details.find(({ container }) => container.name === access.member.container);
-    return access.member.system !== proxy || its === undefined ? [] : [{ engine, access, details: its }];
+    const proxyDetails = details.find(({ container }) => container.name === access.member.container);
+    return access.member.system !== proxy || proxyDetails === undefined
+      ? []
+      : [{ engine, access, details: proxyDetails }];
   });
-  const access = (await passing(proxy)?.ways(proxies, direct)) ?? [];
+  const access = (await proxyWritesOf(proxy)?.ways(proxies, direct)) ?? [];
   if (access.length === 0) return null;
-  const run = runOf(proxy, options.run);
-  const sent = await openStore(proxy, run, access);
-  const database = await sent.database?.();
-  const kept = await openStore(proxy, run, inDatabase(direct, database));
-  const ledger = keepLedger(
-    { ...kept, system: proxy, spread: true, passes: true, connect: sent.connect },
+  const run = ledgerRunIdOf(proxy, options.run);
+  const proxyStore = await openStore(proxy, run, access);
+  const database = await proxyStore.database?.();
+  const backendStore = await openStore(proxy, run, inDatabase(direct, database));
+  const ledger = createLedger(
+    { ...backendStore, system: proxy, spread: true, passes: true, connect: proxyStore.connect },
     { ...options, access },
   );
   return database === undefined ? ledger : { ...ledger, database };
@@ -46,24 +48,26 @@ const inDatabase = (access: readonly Access[], database: string | undefined): re
 
 /** Removes a run's test data without a ledger, such as after a crash of paws-top. Idempotent. @throws StackError */
 export async function cleanLedger(
-  system: Measured,
+  system: MeasuredSystem,
   run: string,
   access: readonly Access[],
   database?: string,
 ): Promise<void> {
-  await (await openStore(system, run, inDatabase(ofSystem(system, access), database))).clean();
+  await (await openStore(system, run, inDatabase(reachableMembersOf(system, access), database))).clean();
 }
 
 /** Returns the run id for a ledger. A proxy gets its own, because its writes are stored alongside the direct ones. */
-export const runOf = (system: Measured, run: string): string =>
-  passing(system) === null ? run : `${run}${system}`.slice(-48);
+export const ledgerRunIdOf = (system: MeasuredSystem, run: string): string =>
+  proxyWritesOf(system) === null ? run : `${run}${system}`.slice(-48);
 
-async function openStore(system: Measured, run: string, access: readonly Access[]): Promise<LedgerStore> {
+async function openStore(system: MeasuredSystem, run: string, access: readonly Access[]): Promise<LedgerStore> {
   // The run id may come from a file, and becomes part of keys and table names.
   if (!/^[a-z0-9]{1,48}$/i.test(run)) throw new StackError('internal', `not a run's name: ${run}`);
   return (await writesOf(system).ledger())(access, run);
 }
 
 /** Returns the system's reachable members. The others receive no writes. */
-const ofSystem = (system: Measured, access: readonly Access[]): readonly Access[] =>
-  access.filter((way) => way.member.system === system && (way.postgres ?? way).endpoint !== null);
+const reachableMembersOf = (system: MeasuredSystem, access: readonly Access[]): readonly Access[] =>
+  access.filter(
+    (connection) => connection.member.system === system && (connection.postgres ?? connection).endpoint !== null,
+  );

@@ -1,32 +1,33 @@
-import type { Member, System as Name } from '../base/topology.ts';
+import type { Member, SystemName as Name } from '../base/topology.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import type { Measured } from '../systems/kit/drills/types.ts';
-import type { Passing, Shape, System, Writes } from '../systems/system.ts';
-import { systemCalled, systems, systemTitle } from '../systems/systems.ts';
+import type { MeasuredSystem } from '../systems/kit/drills/types.ts';
+import type { DirectWrites, ProxyWrites, System, SystemTypes } from '../systems/system.ts';
+import { systemByName, systems, systemTitle } from '../systems/systems.ts';
 
 /** Returns the system that stores the writes: the backend of a proxy, or else the system itself. */
-export const behind = (system: Measured): Measured => systemCalled(system)?.writes?.through ?? system;
+export const backendSystemOf = (system: MeasuredSystem): MeasuredSystem =>
+  systemByName(system)?.writes?.through ?? system;
 
 /** Returns how a proxy forwards writes, or null if the system is not a proxy. */
-export function passing(system: Measured): Passing | null {
-  const writes = systemCalled(system)?.writes;
+export function proxyWritesOf(system: MeasuredSystem): ProxyWrites | null {
+  const writes = systemByName(system)?.writes;
   return writes?.through === undefined ? null : writes;
 }
 
 /** Returns the write configuration of the system, or of its backend if it is a proxy. */
-export function writesOf(system: Measured): Writes {
-  const writes = systemCalled(behind(system))?.writes;
+export function writesOf(system: MeasuredSystem): DirectWrites {
+  const writes = systemByName(backendSystemOf(system))?.writes;
   if (writes === undefined || writes.through !== undefined) throw new Error(`${system} takes no writes`);
   return writes;
 }
 
 /** Returns the report heading for a measured system, which names the component that receives the writes. */
-export const takerOf = (system: Measured): string => {
+export const writeTargetTitleOf = (system: MeasuredSystem): string => {
   const title = systemTitle(system);
-  return passing(system) === null
+  return proxyWritesOf(system) === null
     ? (writesOf(system).taker ?? title)
-    : `${title}, before ${systemTitle(behind(system))}`;
+    : `${title}, before ${systemTitle(backendSystemOf(system))}`;
 };
 
 /**
@@ -35,34 +36,34 @@ export const takerOf = (system: Measured): string => {
  */
 export function systemsInOrder(): readonly string[] {
   const all = Object.entries<System>(systems);
-  const standsAlone = ([, { standsOn }]: (typeof all)[number]) => Number(standsOn === undefined);
-  const takers = all
+  const independenceRank = ([, { standsOn }]: (typeof all)[number]) => Number(standsOn === undefined);
+  const writableSystems = all
     .filter(([, { writes }]) => writes?.ledger !== undefined)
-    .toSorted((a, b) => standsAlone(a) - standsAlone(b))
+    .toSorted((a, b) => independenceRank(a) - independenceRank(b))
     .map(([name]) => name);
-  const names = takers.flatMap((taker) => [
-    taker,
-    ...all.flatMap(([name]) => (name !== taker && toldBy(name) === taker ? name : [])),
+  const names = writableSystems.flatMap((writableSystem) => [
+    writableSystem,
+    ...all.flatMap(([name]) => (name !== writableSystem && measuredSystemOf(name) === writableSystem ? name : [])),
   ]);
   return [...new Set([...names, ...all.map(([name]) => name)])];
 }
 
 /** The systems whose writes a drill measures. */
-export const measuredSystems = (): readonly Measured[] =>
-  systemsInOrder().filter((system) => systemCalled(system)?.writes !== undefined);
+export const measuredSystems = (): readonly MeasuredSystem[] =>
+  systemsInOrder().filter((system) => systemByName(system)?.writes !== undefined);
 
 /** Returns the system whose writes measure this one: itself, its backend, or a system that depends on it. Null if none. */
-export function toldBy(system: string): Measured | null {
-  if (systemCalled(system)?.writes !== undefined) return behind(system);
-  const above = Object.entries<System>(systems).find(
+export function measuredSystemOf(system: string): MeasuredSystem | null {
+  if (systemByName(system)?.writes !== undefined) return backendSystemOf(system);
+  const dependent = Object.entries<System>(systems).find(
     ([, one]) => one.standsOn?.some((name) => name === system) && one.writes?.ledger,
   );
-  return above?.[0] ?? null;
+  return dependent?.[0] ?? null;
 }
 
 /** Returns the systems that must be healthy for a failover: this one, its dependencies, and the one measured for it. */
-export function neededBy(system: string): readonly string[] {
-  return [system, ...(systemCalled(system)?.standsOn ?? []), toldBy(system)].filter((one) => one !== null);
+export function systemsNeededForFailover(system: string): readonly string[] {
+  return [system, ...(systemByName(system)?.standsOn ?? []), measuredSystemOf(system)].filter((one) => one !== null);
 }
 
 /** Returns a system's members in the snapshot. Empty if the stack does not have the system. */
@@ -72,4 +73,5 @@ export const membersOf = (
 ): readonly Pick<Member, 'name' | 'container' | 'aliases'>[] => snapshot[system as Name] ?? [];
 
 /** Returns a system's section of the report, or null if it has none. */
-export const partOf = (report: Report, system: string): Shape['report'] | null => report[system as Name] ?? null;
+export const systemReportOf = (report: Report, system: string): SystemTypes['report'] | null =>
+  report[system as Name] ?? null;

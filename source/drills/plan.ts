@@ -1,34 +1,37 @@
-import type { Drill, DrillPlan, Facts, Seen } from '../systems/kit/drills/types.ts';
+import type { Drill, DrillFacts, DrillPlan, StackState } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
-import { fitted } from './fit.ts';
-import { partOf } from './measured.ts';
-import { canLoseOf, missingFor } from './precondition.ts';
-import { predict } from './prediction.ts';
+import { adaptDrillToStack } from './fit.ts';
+import { systemReportOf } from './measured.ts';
+import { faultToleranceOf, findUnmetPreconditions } from './precondition.ts';
+import { predictDowntime } from './prediction.ts';
 import { targetsOf } from './targets.ts';
 
 /**
  * Plans a drill against the current state: its targets, predictions from the live configuration, the remaining
  * tolerance, and any blockers. The plan's drill is adapted to expect what this stack guarantees. Has no side effects.
  */
-export function planDrill(drill: Drill, seen: Seen, facts: Facts): DrillPlan {
-  const fit = fitted(drill, seen, facts);
-  const breaks = fit.breaks.map(({ target, ...how }) => ({ ...how, targets: targetsOf(target, seen) }));
+export function planDrill(drill: Drill, state: StackState, facts: DrillFacts): DrillPlan {
+  const adapted = adaptDrillToStack(drill, state, facts);
+  const breaks = adapted.breaks.map(({ target, ...faultSpec }) => ({
+    ...faultSpec,
+    targets: targetsOf(target, state),
+  }));
   const tolerance = Object.keys(systems).flatMap((system) => {
-    const canLose = partOf(seen.report, system) === null ? null : canLoseOf(system, seen.report);
+    const canLose = systemReportOf(state.report, system) === null ? null : faultToleranceOf(system, state.report);
     return canLose === null ? [] : [[system, canLose]];
   });
   return {
-    drill: fit,
+    drill: adapted,
     breaks,
-    predictions: predict(fit, breaks, seen, facts),
+    predictions: predictDowntime(adapted, breaks, state, facts),
     tolerance: Object.fromEntries(tolerance),
-    missing: missingFor(fit, breaks, seen, facts),
-    confirm: facts.remote === null ? nameOf(fit, breaks) : hostsOf(breaks, seen) || facts.remote,
+    missing: findUnmetPreconditions(adapted, breaks, state, facts),
+    confirm: facts.remote === null ? confirmationNameOf(adapted, breaks) : hostsOf(breaks, state) || facts.remote,
   };
 }
 
 /** In a multi-host stack, returns the names of the hosts where a fault is injected. */
-function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: Seen): string {
+function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: StackState): string {
   const broken = new Set(breaks.flatMap(({ targets }) => targets.map(({ container }) => container)));
   return [...new Set(snapshot.containers.flatMap(({ name, host }) => (broken.has(name) ? (host ?? []) : [])))].join(
     ',',
@@ -36,13 +39,13 @@ function hostsOf(breaks: DrillPlan['breaks'], { snapshot }: Seen): string {
 }
 
 /** Returns the single target's name, or the drill's id if there are several targets or none. */
-function nameOf(drill: Drill, breaks: DrillPlan['breaks']): string {
+function confirmationNameOf(drill: Drill, breaks: DrillPlan['breaks']): string {
   const names = [...new Set(breaks.flatMap(({ targets }) => targets.map((target) => target.name)))];
   return names.length === 1 && names[0] !== undefined ? names[0] : drill.id;
 }
 
 /** Returns the reasons why the confirmed plan no longer matches the current one. Empty if it still does. */
-export function whatMoved(planned: DrillPlan, now: DrillPlan): readonly string[] {
+export function describePlanChanges(planned: DrillPlan, now: DrillPlan): readonly string[] {
   if (now.missing.length > 0) return now.missing;
   const targets = (plan: DrillPlan) => plan.breaks.flatMap((one) => one.targets);
   const names = (plan: DrillPlan) =>

@@ -1,14 +1,16 @@
 import { StackError } from '../base/errors.ts';
 import type { Ledger } from '../systems/kit/drills/types.ts';
-import { openLedgerThrough } from './ledgers.ts';
-import { behind } from './measured.ts';
+import { openLedgerThroughProxy } from './ledgers.ts';
+import { backendSystemOf } from './measured.ts';
 
 /** Returns the proxy's ledger, or the reason why the proxy cannot be measured. The drill runs in either case. */
 export async function openProxyLedger(
-  ...[system, options]: Parameters<typeof openLedgerThrough>
+  ...[system, options]: Parameters<typeof openLedgerThroughProxy>
 ): Promise<Ledger | string> {
   try {
-    return (await openLedgerThrough(system, options)) ?? `no way through it to ${behind(system)} is known`;
+    return (
+      (await openLedgerThroughProxy(system, options)) ?? `no way through it to ${backendSystemOf(system)} is known`
+    );
   } catch (error) {
     if (error instanceof StackError) return error.message;
     throw error;

@@ -1,56 +1,58 @@
 import type {
+  DrillMoment,
   DrillPlan,
   DrillProgress,
   DrillReport,
+  DrillStage,
+  FailoverSignal,
   Ledger,
-  Measured,
-  Moment,
+  MeasuredSystem,
   Phases,
-  Signal,
-  Stage,
 } from '../systems/kit/drills/types.ts';
-import { behind } from './measured.ts';
-import { laneOf, tally } from './report/tally.ts';
+import { backendSystemOf } from './measured.ts';
+import { laneOf, tallyWrites } from './report/tally.ts';
 
 const liveSliceMs = 250;
 /** The live chart of writes shows at most the last two minutes. */
 const liveLaneMs = 120_000;
-const mostMoments = 500;
+const maxEvents = 500;
 
 /** Records a drill's events and publishes its progress, throttled to four times per second. Times are monotonic ms. */
-export type Recorder = ReturnType<typeof createRecorder>;
+export type DrillRecorder = ReturnType<typeof createDrillRecorder>;
 
-export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProgress) => void) {
+export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: DrillProgress) => void) {
   const startedAt = Date.now();
   const begunAt = performance.now();
-  const moments: Moment[] = [];
-  const signals: Signal[] = [];
-  const redundantAt: Record<Measured, number> = {};
+  const events: DrillMoment[] = [];
+  const signals: FailoverSignal[] = [];
+  const redundantAt: Record<MeasuredSystem, number> = {};
   let ledgers: readonly Ledger[] = [];
   let injectedAt: number | null = null;
-  let stage: Stage = 'preparing';
+  let stage: DrillStage = 'preparing';
   let waitsFor = '';
   let report: DrillReport | null = null;
   let timer: NodeJS.Timeout | null = null;
 
   function note(source: string, text: string, at = performance.now()): void {
-    if (moments.length < mostMoments) moments.push({ at, source, text });
-    soon();
+    if (events.length < maxEvents) events.push({ at, source, text });
+    schedulePublish();
   }
 
-  const firstOf = (system: Measured, kind: Signal['kind']): number | null =>
-    since(signals.find((signal) => signal.system === system && signal.kind === kind && after(signal.at))?.at);
-  const after = (at: number): boolean => injectedAt !== null && at >= injectedAt;
-  const since = (at: number | null | undefined): number | null =>
+  const firstOf = (system: MeasuredSystem, kind: FailoverSignal['kind']): number | null =>
+    sinceInjection(
+      signals.find((signal) => signal.system === system && signal.kind === kind && isAfterInjection(signal.at))?.at,
+    );
+  const isAfterInjection = (at: number): boolean => injectedAt !== null && at >= injectedAt;
+  const sinceInjection = (at: number | null | undefined): number | null =>
     at === null || at === undefined || injectedAt === null ? null : Math.max(0, Math.round(at - injectedAt));
 
   /** `writableAt` is the time at which the ledger shows that writes resumed. */
-  function phasesOf(system: Measured, writableAt: number | null): Phases {
+  function phasesOf(system: MeasuredSystem, writableAt: number | null): Phases {
     return {
-      detectedMs: firstOf(behind(system), 'detected'),
-      electedMs: firstOf(behind(system), 'elected'),
-      writableMs: since(writableAt),
-      redundantMs: since(redundantAt[system]),
+      detectedMs: firstOf(backendSystemOf(system), 'detected'),
+      electedMs: firstOf(backendSystemOf(system), 'elected'),
+      writableMs: sinceInjection(writableAt),
+      redundantMs: sinceInjection(redundantAt[system]),
     };
   }
 
@@ -60,12 +62,12 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
     const attempts = ledger.attempts();
     const acked = new Set(attempts.flatMap(({ id, outcome }) => (outcome === 'acked' ? [id] : [])));
     const to = performance.now();
-    return phasesOf(ledger.system, tally({ attempts, read: acked, injectedAt, from: begunAt, to }).writableAt);
+    return phasesOf(ledger.system, tallyWrites({ attempts, read: acked, injectedAt, from: begunAt, to }).writableAt);
   }
 
   function timeline(): DrillReport['timeline'] {
     const zero = injectedAt ?? performance.now();
-    return [...moments]
+    return [...events]
       .sort((a, b) => a.at - b.at)
       .map(({ at, source, text }) => ({ atMs: Math.round(at - zero), source, text }));
   }
@@ -73,13 +75,13 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
   function progress(): DrillProgress {
     const now = performance.now();
     const bySystem = <T>(of: (ledger: Ledger) => T) =>
-      Object.fromEntries(ledgers.map((ledger) => [ledger.system, of(ledger)])) as Record<Measured, T>;
+      Object.fromEntries(ledgers.map((ledger) => [ledger.system, of(ledger)])) as Record<MeasuredSystem, T>;
     return {
       plan,
       stage,
       waitsFor,
       startedAt,
-      injectedAt: injectedAt === null ? null : epochOf(injectedAt),
+      injectedAt: injectedAt === null ? null : toEpochMs(injectedAt),
       phases: bySystem(livePhases),
       counts: bySystem((ledger) => ledger.counts()),
       lanes: bySystem((ledger) =>
@@ -95,13 +97,13 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
     };
   }
 
-  function tell(): void {
+  function publish(): void {
     if (timer !== null) clearTimeout(timer);
     timer = null;
     onProgress(progress());
   }
-  function soon(): void {
-    timer ??= setTimeout(tell, liveSliceMs);
+  function schedulePublish(): void {
+    timer ??= setTimeout(publish, liveSliceMs);
   }
 
   return {
@@ -110,36 +112,36 @@ export function createRecorder(plan: DrillPlan, onProgress: (progress: DrillProg
     note,
     phasesOf,
     timeline,
-    signal(signal: Signal): void {
-      if (signals.length < mostMoments) signals.push(signal);
+    signal(signal: FailoverSignal): void {
+      if (signals.length < maxEvents) signals.push(signal);
       note(signal.source, signal.text, signal.at);
     },
     follow(followed: readonly Ledger[]): void {
       ledgers = followed;
-      for (const ledger of followed) ledger.onEnd(soon);
+      for (const ledger of followed) ledger.onEnd(schedulePublish);
     },
-    enter(next: Stage, waiting: string): void {
+    enter(next: DrillStage, waiting: string): void {
       stage = next;
       waitsFor = waiting;
-      tell();
+      publish();
     },
     injected(at: number): void {
       injectedAt = at;
-      tell();
+      publish();
     },
     injectedAt: () => injectedAt,
-    redundant(system: Measured, at: number): void {
+    redundant(system: MeasuredSystem, at: number): void {
       redundantAt[system] ??= at;
-      soon();
+      schedulePublish();
     },
     end(final: DrillReport): void {
       report = final;
       stage = 'done';
       waitsFor = '';
-      tell();
+      publish();
     },
   };
 }
 
 /** Converts monotonic ms to epoch ms, using the current wall clock. */
-export const epochOf = (at: number): number => Date.now() - (performance.now() - at);
+export const toEpochMs = (at: number): number => Date.now() - (performance.now() - at);

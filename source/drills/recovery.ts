@@ -2,67 +2,80 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
 import type { Report } from '../stack/report.ts';
 import { recoveryWaitMs } from '../systems/kit/drills/durations.ts';
-import type { Attempt, DrillPlan, Fault, Ledger, Measured, Seen, Watch } from '../systems/kit/drills/types.ts';
+import type {
+  DrillMonitor,
+  DrillPlan,
+  Fault,
+  Ledger,
+  MeasuredSystem,
+  StackState,
+  WriteAttempt,
+} from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
-import { breakables } from './breakables.ts';
-import { behind, partOf, passing, toldBy } from './measured.ts';
-import type { Recorder } from './recorder.ts';
-import { requestCalled } from './requests.ts';
+import { drillSupportBySystem } from './breakables.ts';
+import { backendSystemOf, measuredSystemOf, proxyWritesOf, systemReportOf } from './measured.ts';
+import type { DrillRecorder } from './recorder.ts';
+import { findRequestFault } from './requests.ts';
 
 /** Faults that leave the old primary running and unaware of the failover, so it may still accept writes (split brain). */
-const unaware: ReadonlySet<Fault['kind']> = new Set(['pause', 'partition', 'isolate']);
+const splitBrainFaults: ReadonlySet<Fault['kind']> = new Set(['pause', 'partition', 'isolate']);
 
 /** Whether the old primary may keep acknowledging writes that will be lost. */
 export const leavesOldPrimary = ({ kind }: Fault): boolean =>
-  unaware.has(kind) || requestCalled(kind)?.request.leavesOldPrimary === true;
+  splitBrainFaults.has(kind) || findRequestFault(kind)?.request.leavesOldPrimary === true;
 
 /** Returns the leader of the system (or of a proxy's backend) according to the report. Null if unknown. */
-export function leaderOf(report: Report, system: Measured): string | null {
-  const [leader] = Object.values(breakables.get(behind(system))?.roles ?? {});
+export function leaderOf(report: Report, system: MeasuredSystem): string | null {
+  const [leader] = Object.values(drillSupportBySystem.get(backendSystemOf(system))?.roles ?? {});
   return leader?.of(report)[0] ?? null;
 }
 
 /** Whether the verdict is ok for the system, its backend, and the systems that monitor it: all members are back and agree. */
-const isRedundant = ({ report }: Seen, system: Measured): boolean =>
-  partOf(report, system) !== null &&
+const isRedundant = ({ report }: StackState, system: MeasuredSystem): boolean =>
+  systemReportOf(report, system) !== null &&
   Object.keys(systems)
-    .filter((one) => one === system || one === behind(system) || (toldBy(one) === system && passing(one) === null))
-    .every((one) => (partOf(report, one)?.verdict ?? 'ok') === 'ok');
+    .filter(
+      (one) =>
+        one === system ||
+        one === backendSystemOf(system) ||
+        (measuredSystemOf(one) === system && proxyWritesOf(one) === null),
+    )
+    .every((one) => (systemReportOf(report, one)?.verdict ?? 'ok') === 'ok');
 
 /** Whether the system accepts writes, even if it is degraded. */
-export function isWritable({ report }: Seen, system: Measured): boolean {
-  const part = partOf(report, behind(system));
+export function isWritable({ report }: StackState, system: MeasuredSystem): boolean {
+  const part = systemReportOf(report, backendSystemOf(system));
   if (part?.writable !== undefined) return part.writable === true;
   return leaderOf(report, system) !== null && part?.verdict !== 'down';
 }
 
-type Given = {
+type RecoveryContext = {
   readonly plan: DrillPlan;
-  readonly watch: Watch;
+  readonly watch: DrillMonitor;
   readonly ledgers: readonly Ledger[];
-  readonly recorder: Recorder;
-  readonly before: Seen;
+  readonly recorder: DrillRecorder;
+  readonly before: StackState;
   readonly injectedAt: number;
   readonly signal: AbortSignal;
 };
 
-const lookMs = 100;
+const pollIntervalMs = 100;
 /** Writes must succeed for this long before a fault is injected, and for `steadyMs` afterwards to count as resumed. */
 const leadInMs = 2_000;
-const leadInDeadlineMs = 20_000;
+const leadInTimeoutMs = 20_000;
 const steadyMs = 1_000;
-const hiccupDeadlineMs = 10_000;
+const stallTimeoutMs = 10_000;
 /** The time allowed for full recovery after healing. */
-const backDeadlineMs = 120_000;
+const recoveryTimeoutMs = 120_000;
 
 /** Resolves once every ledger's writes are steadily acknowledged. @throws StackError on timeout */
-export async function writingSteadily(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
-  const flows = (ledger: Ledger): boolean => {
+export async function waitForSteadyWrites(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
+  const isFlowing = (ledger: Ledger): boolean => {
     const acks = ledger.attempts().filter(({ outcome }) => outcome === 'acked');
     return spanOf(acks) >= leadInMs;
   };
-  if (await until(() => ledgers.every(flows), leadInDeadlineMs, signal)) return;
-  const silent = ledgers.filter((ledger) => !flows(ledger));
+  if (await pollUntil(() => ledgers.every(isFlowing), leadInTimeoutMs, signal)) return;
+  const silent = ledgers.filter((ledger) => !isFlowing(ledger));
   const why = silent.map((ledger) => {
     const last = ledger.attempts().findLast((attempt) => attempt.why !== null)?.why;
     return `${ledger.system} does not acknowledge writes${last == null ? '' : `: ${last}`}`;
@@ -71,50 +84,50 @@ export async function writingSteadily(ledgers: readonly Ledger[], signal: AbortS
 }
 
 /** Leaves the fault in place for a fixed time, or until every system accepts writes again or has missed its target. */
-export async function held(given: Given): Promise<void> {
-  const { plan, ledgers, signal } = given;
+export async function holdFault(context: RecoveryContext): Promise<void> {
+  const { plan, ledgers, signal } = context;
   const { hold } = plan.drill;
   if (typeof hold === 'object') {
-    await until(() => false, hold.ms, signal);
+    await pollUntil(() => false, hold.ms, signal);
     return;
   }
   const start = performance.now();
   const isDecided = (ledger: Ledger): boolean =>
-    writesAgain(ledger, given) || performance.now() - start >= recoveryWaitMs(plan, ledger.system);
-  await until(() => ledgers.every(isDecided), Number.POSITIVE_INFINITY, signal);
+    hasResumedWrites(ledger, context) || performance.now() - start >= recoveryWaitMs(plan, ledger.system);
+  await pollUntil(() => ledgers.every(isDecided), Number.POSITIVE_INFINITY, signal);
 }
 
 /** Waits briefly for a recent acknowledgement in every ledger, so that a drill does not end during a short stall. */
-export async function writesFlow(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
-  const flows = (ledger: Ledger): boolean =>
+export async function waitForRecentWrites(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
+  const isFlowing = (ledger: Ledger): boolean =>
     performance.now() - (ledger.attempts().findLast(({ outcome }) => outcome === 'acked')?.endedAt ?? 0) < steadyMs;
-  await until(() => ledgers.every(flows), hiccupDeadlineMs, signal);
+  await pollUntil(() => ledgers.every(isFlowing), stallTimeoutMs, signal);
 }
 
 /** Tracks since when each system has been redundant (monotonic ms; null while it is not), until `stop` is called. */
-export function followRedundancy(watch: Watch, systems: readonly Measured[]) {
-  const since: Record<Measured, number | null> = {};
+export function followRedundancy(watch: DrillMonitor, systems: readonly MeasuredSystem[]) {
+  const since: Record<MeasuredSystem, number | null> = {};
   const ended = new AbortController();
-  const patient = 2 ** 31 - 1;
+  const noTimeoutMs = 2 ** 31 - 1;
   for (const system of systems) {
     const follow = async (): Promise<void> => {
       for (;;) {
-        await watch.until((seen) => isRedundant(seen, system), patient, ended.signal);
+        await watch.until((state) => isRedundant(state, system), noTimeoutMs, ended.signal);
         since[system] = performance.now();
-        await watch.until((seen) => !isRedundant(seen, system), patient, ended.signal);
+        await watch.until((state) => !isRedundant(state, system), noTimeoutMs, ended.signal);
         since[system] = null;
       }
     };
     follow().catch(() => {}); // rejects when stopped
   }
   return {
-    since: (system: Measured): number | null => since[system] ?? null,
+    since: (system: MeasuredSystem): number | null => since[system] ?? null,
     stop: () => ended.abort(),
   };
 }
 
 /** Waits until every system is redundant again, and records when. Returns false after two minutes or if the drill is stopped. */
-export async function backAgain({
+export async function waitForRedundancy({
   plan,
   watch,
   ledgers,
@@ -123,15 +136,15 @@ export async function backAgain({
   injectedAt,
   before,
   redundancy,
-}: Given & { readonly redundancy: ReturnType<typeof followRedundancy> }): Promise<boolean> {
+}: RecoveryContext & { readonly redundancy: ReturnType<typeof followRedundancy> }): Promise<boolean> {
   await watch.refresh();
   const healedAt = watch.latest()?.snapshot.at ?? 0;
-  const deadline = performance.now() + backDeadlineMs;
+  const deadline = performance.now() + recoveryTimeoutMs;
   try {
     const systems = await Promise.all(
       ledgers.map(async ({ system }) => {
-        const fulfilled = (seen: Seen) => seen.snapshot.at >= healedAt && isRedundant(seen, system);
-        const seen = await watch.until(fulfilled, backDeadlineMs, signal);
+        const isMet = (state: StackState) => state.snapshot.at >= healedAt && isRedundant(state, system);
+        const seen = await watch.until(isMet, recoveryTimeoutMs, signal);
         const since = redundancy.since(system) ?? 0;
         // A system may recover before the others are healed. One that never lost redundancy counts from the healing.
         if (seen !== null) recorder.redundant(system, since > injectedAt ? since : performance.now());
@@ -140,11 +153,11 @@ export async function backAgain({
     );
     const names = new Set(plan.breaks.flatMap(({ targets }) => targets.flatMap(({ container }) => container || [])));
     // If an unrelated part of the stack was unhealthy before the drill, do not require an overall ok verdict.
-    const wasWell = before.report.verdict.level === 'ok';
-    const whole = ({ report }: Seen) =>
-      (report.verdict.level === 'ok' || !wasWell) &&
+    const wasHealthy = before.report.verdict.level === 'ok';
+    const isFullyRecovered = ({ report }: StackState) =>
+      (report.verdict.level === 'ok' || !wasHealthy) &&
       [...names].every((name) => report.containers.some((row) => row.name === name && row.state === 'running'));
-    const all = await watch.until(whole, Math.max(0, deadline - performance.now()), signal);
+    const all = await watch.until(isFullyRecovered, Math.max(0, deadline - performance.now()), signal);
     return systems.every(Boolean) && all !== null;
   } catch (error) {
     if (signal.aborted) return false;
@@ -153,13 +166,13 @@ export async function backAgain({
 }
 
 /** Reads the ledger's writes back from the agreed primary. Returns null if there is none or the read fails. */
-export async function readBack(
+export async function readBackWrites(
   ledger: Ledger,
-  seen: Seen | null,
-  recorder: Recorder,
+  state: StackState | null,
+  recorder: DrillRecorder,
 ): Promise<ReadonlySet<string> | null> {
   const { system } = ledger;
-  const primary = seen === null || !isWritable(seen, system) ? null : leaderOf(seen.report, system);
+  const primary = state === null || !isWritable(state, system) ? null : leaderOf(state.report, system);
   if (primary === null) {
     recorder.note('paws-top', `${system}: nobody to read the writes back from`);
     return null;
@@ -175,7 +188,7 @@ export async function readBack(
 }
 
 /** Whether the expected member has been acknowledging writes sent after the last fault for at least `steadyMs`. */
-function writesAgain(ledger: Ledger, { injectedAt, before, plan }: Given): boolean {
+function hasResumedWrites(ledger: Ledger, { injectedAt, before, plan }: RecoveryContext): boolean {
   const lastAt = injectedAt + Math.max(0, ...plan.drill.breaks.map(({ afterMs = 0 }) => afterMs));
   const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.spread;
   const old = moved ? leaderOf(before.report, ledger.system) : null;
@@ -189,17 +202,17 @@ function writesAgain(ledger: Ledger, { injectedAt, before, plan }: Given): boole
 }
 
 /** Returns the time from the first acknowledgement to the last, or -1 if there is none. */
-function spanOf(acks: readonly Attempt[]): number {
+function spanOf(acks: readonly WriteAttempt[]): number {
   const [first, last] = [acks[0], acks.at(-1)];
   return first === undefined || last === undefined ? -1 : (last.endedAt ?? 0) - (first.endedAt ?? 0);
 }
 
 /** Polls until the condition holds. Returns false on timeout or if the drill is stopped. */
-async function until(fulfilled: () => boolean, deadlineMs: number, signal: AbortSignal): Promise<boolean> {
-  const deadline = performance.now() + deadlineMs;
+async function pollUntil(isMet: () => boolean, timeoutMs: number, signal: AbortSignal): Promise<boolean> {
+  const deadline = performance.now() + timeoutMs;
   while (!signal.aborted && performance.now() < deadline) {
-    if (fulfilled()) return true;
-    await sleep(lookMs, undefined, { signal }).catch(() => {});
+    if (isMet()) return true;
+    await sleep(pollIntervalMs, undefined, { signal }).catch(() => {});
   }
   return false;
 }

@@ -1,50 +1,50 @@
-import type { Member, System } from '../base/topology.ts';
-import type { Seen, Selector, Target } from '../systems/kit/drills/types.ts';
+import type { Member, SystemName } from '../base/topology.ts';
+import type { DrillTarget, StackState, TargetSelector } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
-import { breakables } from './breakables.ts';
+import { drillSupportBySystem } from './breakables.ts';
 import { membersOf, systemsInOrder } from './measured.ts';
 
 /** Returns all role selectors, in the form `system.role`. */
-export const selectors = (): readonly Extract<Selector, string>[] =>
+export const roleSelectors = (): readonly Extract<TargetSelector, string>[] =>
   systemsInOrder().flatMap((system) =>
-    Object.keys(breakables.get(system)?.roles ?? {}).map((role) => `${system}.${role}` as const),
+    Object.keys(drillSupportBySystem.get(system)?.roles ?? {}).map((role) => `${system}.${role}` as const),
   );
 
 /** Resolves a role selector to its system and role definition. */
-export function roleOf(selector: Extract<Selector, string>) {
+export function roleOf(selector: Extract<TargetSelector, string>) {
   const [system = '', name = ''] = selector.split('.');
-  return { system, role: breakables.get(system)?.roles[name] };
+  return { system, role: drillSupportBySystem.get(system)?.roles[name] };
 }
 
 /** Returns the members that match a selector in the current state; empty if no member matches. */
-export function targetsOf(selector: Selector, seen: Seen): readonly Target[] {
+export function targetsOf(selector: TargetSelector, state: StackState): readonly DrillTarget[] {
   if (typeof selector === 'string') {
     const { system, role } = roleOf(selector);
-    return named(system, role?.of(seen.report) ?? [], seen);
+    return toTargets(system, role?.of(state.report) ?? [], state);
   }
-  const system = systemOf(selector.member, seen);
+  const system = systemOf(selector.member, state);
   if (system === null) return [];
-  const names = membersOf(seen.snapshot, system).flatMap((one) =>
-    isCalled(one, selector.member, seen) ? [one.name] : [],
+  const names = membersOf(state.snapshot, system).flatMap((one) =>
+    hasName(one, selector.member, state) ? [one.name] : [],
   );
-  return named(system, names, seen);
+  return toTargets(system, names, state);
 }
 
 /** Returns the system that a member belongs to; null if the member is unknown. */
-export const systemOf = (member: string, seen: Seen): string | null =>
-  Object.keys(systems).find((system) => membersOf(seen.snapshot, system).some((one) => isCalled(one, member, seen))) ??
+export const systemOf = (member: string, state: StackState): string | null =>
+  Object.keys(systems).find((system) => membersOf(state.snapshot, system).some((one) => hasName(one, member, state))) ??
   null;
 
 /** A member of a scaled service also matches its replica name, such as `cache-2`. */
-const isCalled = (member: Pick<Member, 'name' | 'container'>, wanted: string, { snapshot }: Seen): boolean =>
+const hasName = (member: Pick<Member, 'name' | 'container'>, wanted: string, { snapshot }: StackState): boolean =>
   member.name === wanted ||
   snapshot.containers.some(({ name, replica }) => name === member.container && replica === wanted);
 
-function named(system: string, names: readonly string[], { snapshot }: Seen): readonly Target[] {
+function toTargets(system: string, names: readonly string[], { snapshot }: StackState): readonly DrillTarget[] {
   return names.flatMap((name) => {
     const member = membersOf(snapshot, system).find((one) => one.name === name);
     if (member === undefined) return [];
     const container = snapshot.containers.find((one) => one.name === member.container);
-    return [{ name, system: system as System, container: member.container, containerId: container?.id ?? '' }];
+    return [{ name, system: system as SystemName, container: member.container, containerId: container?.id ?? '' }];
   });
 }

@@ -1,15 +1,15 @@
-import type { Push } from '../base/push.ts';
+import type { PushNotification } from '../base/push.ts';
 import type { Access } from '../engine/types.ts';
-import type { Measured, Signal } from '../systems/kit/drills/types.ts';
-import { systemCalled } from '../systems/systems.ts';
+import type { FailoverSignal, MeasuredSystem } from '../systems/kit/drills/types.ts';
+import { systemByName } from '../systems/systems.ts';
 
-type Watching = { close(): void };
+type WatchesHandle = { close(): void };
 
 export type WatchesOptions = {
   readonly access: readonly Access[];
-  readonly systems: readonly Measured[];
+  readonly systems: readonly MeasuredSystem[];
   /** The signal's `at` is the time it was received, in monotonic ms. */
-  readonly onSignal: (signal: Signal) => void;
+  readonly onSignal: (signal: FailoverSignal) => void;
 };
 
 /**
@@ -17,13 +17,13 @@ export type WatchesOptions = {
  * within about 2 s, once each watch is open or has failed once. A failed watch emits a note and is retried. No signal
  * is emitted after `close`. Never rejects.
  */
-export async function openWatches({ access, systems: watched, onSignal }: WatchesOptions): Promise<Watching> {
+export async function openWatches({ access, systems: watched, onSignal }: WatchesOptions): Promise<WatchesHandle> {
   let closed = false;
-  const tell = ({ event: _, ...signal }: Push) => {
+  const emit = ({ event: _, ...signal }: PushNotification) => {
     if (!closed) onSignal(signal);
   };
-  const clocks = watched.flatMap((system) => systemCalled(system)?.clock ?? []);
-  const opened = await Promise.all(clocks.map((clock) => clock(access, tell)));
+  const clocks = watched.flatMap((system) => systemByName(system)?.clock ?? []);
+  const opened = await Promise.all(clocks.map((clock) => clock(access, emit)));
   return {
     close() {
       closed = true;

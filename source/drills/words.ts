@@ -3,7 +3,7 @@ import { none } from '../base/format.ts';
 import type { Prediction } from '../systems/kit/drills/types.ts';
 
 /** Formats a duration: `812 ms`, `20.6 s`, `152 s`. A negative duration keeps its sign. */
-export function seconds(ms: number | null): string {
+export function formatDrillDuration(ms: number | null): string {
   if (ms === null || !Number.isFinite(ms)) return none;
   const size = Math.abs(ms);
   if (size < 999.5) return `${Math.round(ms)} ms`;
@@ -11,10 +11,10 @@ export function seconds(ms: number | null): string {
 }
 
 /** Formats a configured time limit: `60 s`, `2.5 s`, `500 ms`. */
-export const limit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${short(ms)} s`);
+export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${short(ms)} s`);
 
 /** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `writes go on` if no downtime is expected. */
-export function span({ minMs, maxMs }: Pick<Prediction, 'minMs' | 'maxMs'>): string {
+export function formatPredictedRange({ minMs, maxMs }: Pick<Prediction, 'minMs' | 'maxMs'>): string {
   if (maxMs === 0) return 'writes go on';
   return maxMs < 1000 ? `${Math.round(minMs)}–${Math.round(maxMs)} ms` : `${short(minMs)}–${short(maxMs)} s`;
 }

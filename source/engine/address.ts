@@ -2,16 +2,16 @@ import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 
-const listed = 'members:';
+const membersFilePrefix = 'members:';
 /** Encodes the path of a members file so that it can be used in place of an engine address. */
-export const listedAddress = (path: string): string => `${listed}${path}`;
-export const listedPath = (address: string | null): string | null =>
-  address?.startsWith(listed) ? address.slice(listed.length) : null;
+export const toMembersFileAddress = (path: string): string => `${membersFilePrefix}${path}`;
+export const membersFilePathOf = (address: string | null): string | null =>
+  address?.startsWith(membersFilePrefix) ? address.slice(membersFilePrefix.length) : null;
 
 export const projectFileNames = ['.paws-top.yaml', '.paws-top.yml'] as const;
 
 /** Environment variables set at startup: the address of an ssh engine, and the project file that listed the hosts. */
-export const chosen = { farEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
+export const startupEnvVars = { farEngine: 'PAWS_TOP_FAR_ENGINE', hostsFile: 'PAWS_TOP_HOSTS_FILE' } as const;
 
 /** Joins several engine addresses into one string, for places that store a single address, such as the journal. */
 export function joinHosts(hosts: readonly string[]): string {
@@ -19,10 +19,10 @@ export function joinHosts(hosts: readonly string[]): string {
     host.includes('://') ? host : `${host.startsWith('/') ? 'unix' : 'tcp'}://${host}`;
   return hosts.length === 1 ? hosts.join('') : [...new Set(hosts.map((host) => withScheme(host.trim())))].join(',');
 }
-export const hostsIn = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
+export const splitHosts = (address: string): readonly string[] => address.split(/,(?=\w+:\/\/)/);
 
 /** Returns the host name in an address; null for a local socket. */
-export const hostIn = (address: string): string | null =>
+export const engineHostOf = (address: string): string | null =>
   /^(unix|npipe):/.test(address) ? null : URL.parse(address)?.hostname.replace(/^\[|\]$/g, '') || null;
 
 /** Parses `ssh://[user@]host[:port][/socket]` into ssh arguments. @throws StackError `usage` */
@@ -38,7 +38,7 @@ export function sshTarget(address: string): { login: readonly string[]; host: st
 }
 
 /** An address at which an engine may be listening, and where that address came from. */
-export type Candidate = {
+export type EngineCandidate = {
   /** `unix:///var/run/docker.sock`, `ssh://ann@host`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
   readonly address: string;
   /** `--host`, `DOCKER_HOST`, `context NAME`, `usual place`. */
@@ -48,7 +48,7 @@ export type Candidate = {
 };
 
 /** The inputs of the engine search, injectable for tests. `read` returns null for a missing file. */
-export type Surroundings = {
+export type EngineSearchContext = {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly home: string;
   readonly uid: number | null;
@@ -61,7 +61,10 @@ export type Surroundings = {
  * cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, currentContext), then the default sockets of Docker and
  * Podman.
  */
-export function candidates(host: string | null, { env, home, uid, read }: Surroundings): Candidate[] {
+export function engineCandidates(
+  host: string | null,
+  { env, home, uid, read }: EngineSearchContext,
+): EngineCandidate[] {
   const named = host ?? (env.DOCKER_HOST || null);
   if (named !== null) {
     const wantsTls = (env.DOCKER_TLS_VERIFY ?? '') !== '';
@@ -71,11 +74,11 @@ export function candidates(host: string | null, { env, home, uid, read }: Surrou
     return [{ address, source: host === null ? 'DOCKER_HOST' : '--host', certificates }];
   }
   const context = contextCandidate({ env, home, uid, read });
-  return context === null ? usualPlaces(env, home, uid) : [context];
+  return context === null ? defaultSockets(env, home, uid) : [context];
 }
 
 /** The endpoint of the current context (docker/cli cli/context/store: folders are named by the SHA-256 of the name). */
-function contextCandidate({ env, home, read }: Surroundings): Candidate | null {
+function contextCandidate({ env, home, read }: EngineSearchContext): EngineCandidate | null {
   const folder = env.DOCKER_CONFIG || join(home, '.docker');
   const name = env.DOCKER_CONTEXT || stringAt(parse(read(join(folder, 'config.json'))), ['currentContext']);
   if (name === null || name === '' || name === 'default') return null;
@@ -91,7 +94,7 @@ function contextCandidate({ env, home, read }: Surroundings): Candidate | null {
   return { address, source: `context ${name}`, certificates: secured ? certificates : null };
 }
 
-function usualPlaces(env: Surroundings['env'], home: string, uid: number | null): Candidate[] {
+function defaultSockets(env: EngineSearchContext['env'], home: string, uid: number | null): EngineCandidate[] {
   const runtime = env.XDG_RUNTIME_DIR || (uid === null ? null : `/run/user/${uid}`);
   const sockets = [
     '/var/run/docker.sock',

@@ -44,10 +44,10 @@ export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | n
 export function outOfMemoryKills(id: string, pid: number, root = '/'): number | null {
   try {
     const { paths, pathOf } = groupsOf(pid, root);
-    const first = paths.get('memory')?.includes(id);
-    if (!first && !paths.get('')?.includes(id)) return null;
-    const path = first ? pathOf('memory', 'memory.oom_control') : pathOf('', 'memory.events');
-    return field(readFileSync(path, 'utf8'), 'oom_kill');
+    const isCgroupV1 = paths.get('memory')?.includes(id);
+    if (!isCgroupV1 && !paths.get('')?.includes(id)) return null;
+    const path = isCgroupV1 ? pathOf('memory', 'memory.oom_control') : pathOf('', 'memory.events');
+    return parseStatField(readFileSync(path, 'utf8'), 'oom_kill');
   } catch (error) {
     if (error instanceof Error && 'code' in error) return null; // the process exited, or the engine is remote
     throw error;
@@ -79,15 +79,15 @@ function reader(id: string, pid: number, root: string, open: (path: string) => O
     ];
     return () => ({
       cpuNs: Number(cpu.read()),
-      memoryBytes: withoutCache(Number(memory.read()), field(stat.read(), 'total_inactive_file')),
+      memoryBytes: withoutCache(Number(memory.read()), parseStatField(stat.read(), 'total_inactive_file')),
       ...network(),
     });
   }
   if (!paths.get('')?.includes(id)) return null;
   const [cpu, memory, stat] = [file('', 'cpu.stat'), file('', 'memory.current'), file('', 'memory.stat')];
   return () => ({
-    cpuNs: (field(cpu.read(), 'usage_usec') ?? 0) * 1000,
-    memoryBytes: withoutCache(Number(memory.read()), field(stat.read(), 'inactive_file')),
+    cpuNs: (parseStatField(cpu.read(), 'usage_usec') ?? 0) * 1000,
+    memoryBytes: withoutCache(Number(memory.read()), parseStatField(stat.read(), 'inactive_file')),
     ...network(),
   });
 }
@@ -125,7 +125,7 @@ function within(root: string, path: string): string {
 }
 
 /** Reads a value from lines of the form `name number`; null if no line has that name. */
-export function field(text: string, name: string): number | null {
+export function parseStatField(text: string, name: string): number | null {
   const at = text.startsWith(`${name} `) ? 0 : text.indexOf(`\n${name} `) + 1;
   if (at === 0 && !text.startsWith(`${name} `)) return null;
   return Number.parseInt(text.slice(at + name.length + 1), 10);
@@ -133,16 +133,16 @@ export function field(text: string, name: string): number | null {
 
 /** Sums the bytes of all non-loopback interfaces in /proc/PID/net/dev (proc(5)); null if there are none. */
 export function networkBytes(text: string): { received: number | null; sent: number | null } {
-  let [received, sent, seen] = [0, 0, false];
+  let [received, sent, hasInterface] = [0, 0, false];
   for (const line of text.split('\n')) {
     const match = /^\s*([^:\s]+):\s*(.+)$/.exec(line);
     if (match === null || match[1] === 'lo') continue;
     const numbers = (match[2] ?? '').split(/\s+/);
     received += Number(numbers[0]);
     sent += Number(numbers[8]);
-    seen = true;
+    hasInterface = true;
   }
-  return seen ? { received, sent } : { received: null, sent: null };
+  return hasInterface ? { received, sent } : { received: null, sent: null };
 }
 
 function openFile(path: string): OpenFile {

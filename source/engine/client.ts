@@ -6,36 +6,40 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
-import { type Candidate, hostIn } from './address.ts';
-import type { Line } from './ssh/line.ts';
-import { readText } from './surroundings.ts';
+import { type EngineCandidate, engineHostOf } from './address.ts';
+import type { SshConnection } from './ssh/line.ts';
+import { readTextOrNull } from './surroundings.ts';
 
 /** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */
-export function clientFor({ address, certificates }: Candidate, line: Line | null): Docker {
+export function createDockerClient({ address, certificates }: EngineCandidate, tunnel: SshConnection | null): Docker {
   const client = (options: object, agent: Agent): Docker =>
     new Docker({ host: undefined, port: undefined, socketPath: undefined, ...options, agent: opaque(agent) } as object);
   const pipe = /^(?:unix|npipe|ssh):\/\/(.*)$/.exec(address)?.[1];
   if (pipe !== undefined) {
-    const agent = line === null ? toSocket(async () => pipe, 4) : toSocket(async () => (await line.open()).socket, 16);
+    const agent =
+      tunnel === null ? toSocket(async () => pipe, 4) : toSocket(async () => (await tunnel.open()).socket, 16);
     return client({ protocol: 'http', socketPath: pipe }, agent);
   }
-  const target = { host: hostIn(address), port: new URL(address).port || '443', pathPrefix: '/' };
+  const target = { host: engineHostOf(address), port: new URL(address).port || '443', pathPrefix: '/' };
   // Keep connections alive: with a remote engine, each new one costs at least one round trip.
-  const kept = { keepAlive: true, maxFreeSockets: 16 };
-  if (address.startsWith('tcp:')) return client({ ...target, protocol: 'http' }, new Agent(kept));
+  const keepAliveOptions = { keepAlive: true, maxFreeSockets: 16 };
+  if (address.startsWith('tcp:')) return client({ ...target, protocol: 'http' }, new Agent(keepAliveOptions));
   const [ca, cert, key] = ['ca', 'cert', 'key'].map(
-    (name) => readText(join(certificates ?? '', `${name}.pem`)) ?? undefined,
+    (name) => readTextOrNull(join(certificates ?? '', `${name}.pem`)) ?? undefined,
   );
   // A TLS proxy that requires a client certificate, such as socat, may reject a resumed session.
-  return client({ ...target, ca, cert, key, protocol: 'https' }, new TlsAgent({ ...kept, maxCachedSessions: 0 }));
+  return client(
+    { ...target, ca, cert, key, protocol: 'https' },
+    new TlsAgent({ ...keepAliveOptions, maxCachedSessions: 0 }),
+  );
 }
 
 /** Environment that points the docker and podman CLIs at this engine. They reject `https://` and would log in again for ssh. */
 export async function clientEnvironment(
-  { address, certificates }: Candidate,
-  line: Line | null,
+  { address, certificates }: EngineCandidate,
+  tunnel: SshConnection | null,
 ): Promise<Readonly<Record<string, string>>> {
-  const host = line === null ? address.replace(/^https:/, 'tcp:') : `unix://${(await line.open()).socket}`;
+  const host = tunnel === null ? address.replace(/^https:/, 'tcp:') : `unix://${(await tunnel.open()).socket}`;
   const tls = address.startsWith('https:')
     ? { DOCKER_TLS_VERIFY: '1', DOCKER_CERT_PATH: certificates ?? '' }
     : { DOCKER_TLS_VERIFY: '' };

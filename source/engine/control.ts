@@ -1,21 +1,21 @@
 import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
-import { outputOf } from './demux.ts';
-import { isPodmans, type RawInspect } from './details.ts';
-import { getJson, isNotFound, send, sendForStream, withDeadline } from './request.ts';
-import type { Control, NetworkSettings } from './types.ts';
+import { readFramedOutput } from './demux.ts';
+import { isPodmanInspect, type RawInspect } from './details.ts';
+import { getJson, isNotFound, send, sendForStream, withEngineTimeout } from './request.ts';
+import type { ContainerControl, NetworkSettings } from './types.ts';
 
 const deadlineMs = 10_000;
 /** The engine waits up to 10 s for a killed process to exit (moby daemon/kill.go). */
-const killDeadlineMs = 15_000;
+const killTimeoutMs = 15_000;
 /** Seconds until SIGKILL if the container sets no stop timeout (moby container.DefaultStopTimeout). */
-const usualGraceS = 10;
-const helperDeadlineMs = 30_000;
+const defaultGraceS = 10;
+const helperTimeoutMs = 30_000;
 const outputLimit = 1024 * 1024;
 
 /** Implements the operations that change containers, using the HTTP API common to Docker and Podman. */
-export function dockerControl(docker: Docker): Control {
+export function dockerControl(docker: Docker): ContainerControl {
   const pathOf = (id: string, rest: string) => `/containers/${encodeURIComponent(id)}${rest}`;
   const inspect = async (id: string) =>
     (await getJson(docker, { what: 'inspect container', path: pathOf(id, '/json'), deadlineMs })) as RawInspect;
@@ -26,18 +26,18 @@ export function dockerControl(docker: Docker): Control {
 
   /** Stops or restarts a container. The timeout covers the full grace period plus the kill. */
   async function withGrace(what: 'stop' | 'restart', id: string, graceS: number | undefined): Promise<void> {
-    const grace = graceS ?? (await inspect(id)).Config?.StopTimeout ?? usualGraceS;
+    const grace = graceS ?? (await inspect(id)).Config?.StopTimeout ?? defaultGraceS;
     const query = graceS === undefined ? {} : { t: graceS };
-    await post(`${what} container`, pathOf(id, `/${what}`), { query, deadlineMs: grace * 1000 + killDeadlineMs });
+    await post(`${what} container`, pathOf(id, `/${what}`), { query, deadlineMs: grace * 1000 + killTimeoutMs });
   }
 
   return {
     kill: async (id, signal = 'SIGKILL') => {
-      await post('kill container', pathOf(id, '/kill'), { query: { signal }, deadlineMs: killDeadlineMs });
+      await post('kill container', pathOf(id, '/kill'), { query: { signal }, deadlineMs: killTimeoutMs });
     },
     stop: (id, graceS) => withGrace('stop', id, graceS),
     start: async (id) => {
-      await post('start container', pathOf(id, '/start'), { deadlineMs: killDeadlineMs });
+      await post('start container', pathOf(id, '/start'), { deadlineMs: killTimeoutMs });
     },
     restart: (id, graceS) => withGrace('restart', id, graceS),
     pause: async (id) => {
@@ -62,7 +62,7 @@ export function dockerControl(docker: Docker): Control {
         Entrypoint: [argv[0]],
         Cmd: argv.slice(1),
         User: '0',
-        Labels: { [helperLabel]: project, [madeLabel]: String(Date.now()) },
+        Labels: { [helperLabel]: project, [createdAtLabel]: String(Date.now()) },
         Healthcheck: { Test: ['NONE'] },
         HostConfig: {
           NetworkMode: id === 'host' ? id : `container:${id}`,
@@ -77,19 +77,19 @@ export function dockerControl(docker: Docker): Control {
       try {
         const query = { stream: true, stdout: true, stderr: true };
         const attach = { method: 'POST', what: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
-        const output = textOf('run helper', await sendForStream(docker, { ...attach, deadlineMs }), helperDeadlineMs);
+        const output = textOf('run helper', await sendForStream(docker, { ...attach, deadlineMs }), helperTimeoutMs);
         const ended = post('wait for helper', pathOf(Id, '/wait'), {
           query: { condition: 'next-exit' },
-          deadlineMs: helperDeadlineMs,
+          deadlineMs: helperTimeoutMs,
         });
         ended.catch(() => {}); // awaited below, unless the start fails
         output.catch(() => {});
-        await post('start helper', pathOf(Id, '/start'), { deadlineMs: killDeadlineMs });
+        await post('start helper', pathOf(Id, '/start'), { deadlineMs: killTimeoutMs });
         const { StatusCode = -1 } = (await ended) as { StatusCode?: number };
         return { exitCode: StatusCode, output: await output };
       } finally {
         await remove(docker, pathOf(Id, ''));
-        await removeStranded(docker, project);
+        await removeOrphanedHelpers(docker, project);
       }
     },
 
@@ -120,15 +120,15 @@ type Query = Readonly<Record<string, string | number | boolean>>;
 /** Label on every helper container; its value is the project name. */
 export const helperLabel = 'paws-top.helper';
 /** Label with the helper's creation time, in epoch ms on this machine's clock. */
-const madeLabel = 'paws-top.made';
+const createdAtLabel = 'paws-top.made';
 /** A helper that has not started after this long was left by a process that died. */
-const strandedMs = 1_500;
+const orphanedAfterMs = 1_500;
 
 /** Returns a container's configured network attachments, excluding the `host` and `none` networks. */
 function toNetworkSettings(raw: RawInspect): readonly NetworkSettings[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
   // Podman does not report whether an address is static, so the current address is always restored.
-  const kept = (address: string | undefined) => (isPodmans(raw) && address) || null;
+  const kept = (address: string | undefined) => (isPodmanInspect(raw) && address) || null;
   return Object.entries(raw.NetworkSettings?.Networks ?? {})
     .filter(([network]) => network !== 'host' && network !== 'none')
     .map(([network, endpoint]) => ({
@@ -156,16 +156,16 @@ function toEndpoint({ ipv4, ipv6, aliases, links }: NetworkSettings): object {
 /** Converts container state errors, which engines may return as HTTP 500 with a message, to `not-running`. */
 function asNotRunning(error: unknown, what: string): unknown {
   const cause = error instanceof StackError ? (error.cause as { json?: { message?: string } } | undefined) : undefined;
-  const said = cause?.json?.message ?? '';
-  if (!/is not paused|is not running|already paused|container state improper/i.test(said)) return error;
+  const engineMessage = cause?.json?.message ?? '';
+  if (!/is not paused|is not running|already paused|container state improper/i.test(engineMessage)) return error;
   return new StackError('not-running', `the container does not run (${what})`, { cause });
 }
 
 /** Collects stdout and stderr in arrival order. On timeout, destroys the stream and rejects. */
 function textOf(what: string, stream: Readable, withinMs: number): Promise<string> {
-  return withDeadline(what, withinMs, async (signal) => {
+  return withEngineTimeout(what, withinMs, async (signal) => {
     signal.addEventListener('abort', () => stream.destroy(), { once: true });
-    return outputOf(stream, outputLimit);
+    return readFramedOutput(stream, outputLimit);
   });
 }
 
@@ -179,10 +179,10 @@ async function remove(docker: Docker, path: string): Promise<void> {
 }
 
 /** Removes orphaned helpers. The engine auto-removes a helper when it exits, but not one that never started. */
-async function removeStranded(docker: Docker, project: string): Promise<void> {
+async function removeOrphanedHelpers(docker: Docker, project: string): Promise<void> {
   const filters = JSON.stringify({ label: [`${helperLabel}=${project}`], status: ['created'] });
   const list = { what: 'list helpers', path: '/containers/json', query: { all: 1, filters }, deadlineMs };
   const found = (await getJson(docker, list)) as { Id?: string; Labels?: Readonly<Record<string, string>> | null }[];
-  const stranded = found.filter(({ Labels }) => Date.now() - Number(Labels?.[madeLabel]) > strandedMs);
-  for (const { Id = '' } of stranded) await remove(docker, `/containers/${encodeURIComponent(Id)}`);
+  const orphaned = found.filter(({ Labels }) => Date.now() - Number(Labels?.[createdAtLabel]) > orphanedAfterMs);
+  for (const { Id = '' } of orphaned) await remove(docker, `/containers/${encodeURIComponent(Id)}`);
 }

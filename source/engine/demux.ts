@@ -5,7 +5,7 @@ import { Duplex } from 'node:stream';
  * of an 8-byte header (stream, 3 zeros, length) and a payload (docs.docker.com/reference/api/engine, ContainerAttach,
  * "Stream format"). `ended` is awaited before the stream ends.
  */
-export function demuxed(
+export function demuxExecStream(
   connection: Duplex,
   { onStderr, ended }: { readonly onStderr?: (text: Buffer) => void; readonly ended?: () => Promise<void> } = {},
 ): Duplex {
@@ -50,7 +50,7 @@ export function demuxed(
 }
 
 /** Collects a process's stdout and stderr in frame order, up to `limit` bytes. */
-export async function outputOf(frames: AsyncIterable<Uint8Array>, limit: number): Promise<string> {
+export async function readFramedOutput(frames: AsyncIterable<Uint8Array>, limit: number): Promise<string> {
   const texts: Buffer[] = [];
   let pending: Buffer = Buffer.alloc(0);
   let length = 0;

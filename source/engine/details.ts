@@ -77,7 +77,9 @@ export function toDetails(raw: RawInspect): ContainerDetails {
       memoryLimitBytes: raw.HostConfig?.Memory || null,
       ...(raw.HostConfig?.NetworkMode ? { network: raw.HostConfig.NetworkMode } : {}),
     },
-    argv: [raw.Path, ...(raw.Args ?? [])].filter((word) => typeof word === 'string' && word !== '') as string[],
+    argv: [raw.Path, ...(raw.Args ?? [])].filter(
+      (argument) => typeof argument === 'string' && argument !== '',
+    ) as string[],
     env: toEnv(raw.Config?.Env ?? []),
     labels,
     hostname: raw.Config?.Hostname ?? '',
@@ -96,16 +98,18 @@ type Labels = Readonly<Record<string, string>>;
 
 /** Returns the Compose project or Swarm stack that a container belongs to, or null. */
 export function projectOf(labels: Labels): string | null {
-  const compose = isOfCompose(labels) ? labels['com.docker.compose.project'] : undefined;
+  const compose = isCreatedByCompose(labels) ? labels['com.docker.compose.project'] : undefined;
   return compose || labels['io.podman.compose.project'] || labels['com.docker.stack.namespace'] || null;
 }
 
 function serviceOf(labels: Labels): string | null {
-  return (isOfCompose(labels) && labels['com.docker.compose.service']) || labels['io.podman.compose.service'] || null;
+  return (
+    (isCreatedByCompose(labels) && labels['com.docker.compose.service']) || labels['io.podman.compose.service'] || null
+  );
 }
 
 /** Checks the container number, because `docker run` of a Compose-built image inherits its project and service labels. */
-function isOfCompose(labels: Labels): boolean {
+function isCreatedByCompose(labels: Labels): boolean {
   return labels['com.docker.compose.container-number'] !== undefined;
 }
 
@@ -128,7 +132,7 @@ function toState(status: string): ContainerState {
 }
 
 /** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */
-export const isPodmans = (raw: RawInspect): boolean => raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
+export const isPodmanInspect = (raw: RawInspect): boolean => raw.HostnamePath?.endsWith('/userdata/hostname') ?? false;
 
 const healthOf = (raw: RawInspect): RawHealth => raw.State?.Health ?? raw.State?.Healthcheck ?? {};
 
@@ -138,7 +142,7 @@ const overdueMs = 10_000;
 /** Podman runs health checks through systemd timers. Without systemd none run, and containers stay `starting` forever. */
 function isUnchecked(raw: RawInspect): boolean {
   const { Status, Log } = healthOf(raw);
-  if (!isPodmans(raw) || Status !== 'starting') return false;
+  if (!isPodmanInspect(raw) || Status !== 'starting') return false;
   const startedAt = toTime(raw.State?.StartedAt) ?? 0;
   const dueAt = startedAt + (raw.Config?.Healthcheck?.Interval ?? 0) / 1e6;
   // Podman 4.3 keeps the results from before a restart.

@@ -1,32 +1,35 @@
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { type ProblemKind, StackError } from '../base/errors.ts';
-import { noteRoundTrip } from '../base/patience.ts';
+import { recordRoundTrip } from '../base/patience.ts';
 import { dockerControl } from './control.ts';
-import { demuxed } from './demux.ts';
+import { demuxExecStream } from './demux.ts';
 import { type RawInspect, toDetails } from './details.ts';
-import { dropRepeatedHealth, lines, toEvent, watchedActions } from './events.ts';
+import { dropRepeatedHealth, parseEngineEvent, readStreamLines, watchedActions } from './events.ts';
 import { openLog } from './logs.ts';
-import { listeners, peersIn, processColumns, processesBelow, socketsOf, toProcesses } from './processes.ts';
-import { getBytes, getJson, getStream, isNotFound, withDeadline } from './request.ts';
+import { parseListeningPorts, peersIn, processColumns, readProcessTree, socketsOf, toProcesses } from './processes.ts';
+import { getBytes, getJson, getStream, isNotFound, withEngineTimeout } from './request.ts';
 import { measureSkew } from './skew.ts';
 import { firstEntry, namesInFolder } from './tar.ts';
 import { closeTunnels } from './tunnel.ts';
 import type { ContainerDetails, Engine, EngineEvent, ExecOptions, LogRange, LogStream } from './types.ts';
-import { hasCgroup2, unmeasured, usageSampler } from './usage.ts';
+import { hasCgroup2, unsupportedUsageSampler, usageSampler } from './usage.ts';
 
 const deadlineMs = 5000;
-const inspectDeadlineMs = 2000;
+const inspectTimeoutMs = 2000;
 /** An inspect call takes the engine about a millisecond; more concurrent calls would only be queued. */
-const inspectsAtOnce = 16;
+const maxConcurrentInspects = 16;
 const fileLimit = 1024 * 1024;
 /** Podman may keep its entire event history. */
 const eventsLimit = 16 * fileLimit;
 
-type Connection = Pick<Engine, 'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'>;
+type EngineConnectionInfo = Pick<
+  Engine,
+  'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'
+>;
 
 /** Implements `Engine` on top of a dockerode client. */
-export function dockerEngine(docker: Docker, connection: Connection): Engine {
+export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): Engine {
   const { address, local, rootless } = connection;
   let known: ReadonlyMap<string, ContainerDetails> = new Map();
   /** Caches whether each container has a TTY, which never changes. */
@@ -35,7 +38,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
 
   async function inspect(id: string): Promise<ContainerDetails | null> {
     const path = `/containers/${encodeURIComponent(id)}/json`;
-    const call = { what: 'inspect container', path, deadlineMs: inspectDeadlineMs };
+    const call = { what: 'inspect container', path, deadlineMs: inspectTimeoutMs };
     try {
       return toDetails((await getJson(docker, call)) as RawInspect);
     } catch (error) {
@@ -52,7 +55,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
     try {
       return await inspect(summary.Id ?? '');
     } catch (error) {
-      if (!(error instanceof StackError) || lostEngine.has(error.kind)) throw error;
+      if (!(error instanceof StackError) || connectionErrorKinds.has(error.kind)) throw error;
       const before = known.get(summary.Id ?? '');
       const now = fromSummary(summary);
       if (before === undefined) return { ...now, partial: true };
@@ -72,7 +75,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
         if (details !== null) found.push(details);
       }
     };
-    await Promise.all(Array.from({ length: inspectsAtOnce }, worker));
+    await Promise.all(Array.from({ length: maxConcurrentInspects }, worker));
     known = new Map(found.map((details) => [details.container.id, details]));
     return found;
   }
@@ -81,13 +84,13 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
   const nameOf = (id: string) => known.get(id)?.container.name ?? '';
 
   async function happened(since: number, until: number): Promise<readonly EngineEvent[]> {
-    const query = { filters, since: moment(since), until: moment(until) };
+    const query = { filters, since: toApiTimestamp(since), until: toApiTimestamp(until) };
     const body = await getBytes(docker, { what: 'read events', path: '/events', query, deadlineMs }, eventsLimit);
     const isNew = dropRepeatedHealth();
     return body
       .toString()
       .split('\n')
-      .map((line) => toEvent(line, nameOf))
+      .map((line) => parseEngineEvent(line, nameOf))
       .filter((event) => event !== null && isNew(event)) as EngineEvent[];
   }
 
@@ -97,15 +100,15 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
       const stream = await getStream(docker, { what, path: '/events', query: { filters }, deadlineMs }, signal);
       opened();
       const isNew = dropRepeatedHealth();
-      for await (const line of lines(stream)) {
-        const event = toEvent(line, nameOf);
+      for await (const line of readStreamLines(stream)) {
+        const event = parseEngineEvent(line, nameOf);
         if (event !== null && isNew(event)) yield event;
       }
     } catch (error) {
       if (signal.aborted) return;
-      throw error instanceof StackError ? error : new StackError('closed', lost, { cause: error });
+      throw error instanceof StackError ? error : new StackError('closed', streamLostMessage, { cause: error });
     }
-    if (!signal.aborted) throw new StackError('closed', lost);
+    if (!signal.aborted) throw new StackError('closed', streamLostMessage);
   }
 
   async function logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream> {
@@ -120,7 +123,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
   function exec(id: string, argv: readonly string[], options: ExecOptions = {}): Promise<Duplex> {
     const { env = {}, onStderr, onExit } = options;
     const what = `run ${argv[0]} in container`;
-    return withDeadline(what, deadlineMs, async (abortSignal) => {
+    return withEngineTimeout(what, deadlineMs, async (abortSignal) => {
       const Env = Object.entries(env).map(([name, value]) => `${name}=${value}`);
       const streams = { AttachStdin: true, AttachStdout: true, AttachStderr: onStderr !== undefined, Tty: false };
       const process = await docker.getContainer(id).exec({ Cmd: [...argv], Env, ...streams, abortSignal });
@@ -130,7 +133,7 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
         const { ExitCode } = (await getJson(docker, { what, path, deadlineMs })) as { ExitCode?: number | null };
         onExit?.(ExitCode ?? -1);
       };
-      return demuxed(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
+      return demuxExecStream(connection, { ...(onStderr && { onStderr }), ...(onExit && { ended }) });
     });
   }
 
@@ -169,15 +172,15 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
         ? { ms: 0, halfTripMs: 0 }
         : measureSkew(async () => toTime(await getJson(docker, { what: 'info', path: '/info', deadlineMs }))),
     ping: async () => {
-      const askedAt = performance.now();
+      const requestedAt = performance.now();
       await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: 1500 }, 1024);
-      if (!local) noteRoundTrip(address, performance.now() - askedAt);
+      if (!local) recordRoundTrip(address, performance.now() - requestedAt);
     },
     list,
     hasVolumes: async (project) => {
       const query = { filters: JSON.stringify({ label: [`com.docker.compose.project=${project}`] }) };
-      const answer = await getJson(docker, { what: 'list volumes', path: '/volumes', query, deadlineMs });
-      return ((answer as { Volumes?: readonly unknown[] | null }).Volumes ?? []).length > 0;
+      const response = await getJson(docker, { what: 'list volumes', path: '/volumes', query, deadlineMs });
+      return ((response as { Volumes?: readonly unknown[] | null }).Volumes ?? []).length > 0;
     },
     inspect,
     events,
@@ -185,20 +188,20 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
     exec,
     processes: async ({ id, pid }) => {
       // With a rootless engine, user IDs on the host differ from those in the container.
-      const known = local && !rootless && pid !== null ? await processesBelow(pid) : null;
+      const known = local && !rootless && pid !== null ? await readProcessTree(pid) : null;
       if (known !== null) return known;
       const path = `/containers/${encodeURIComponent(id)}/top`;
       return toProcesses(
         await getJson(docker, { what: 'list processes', path, query: { ps_args: processColumns }, deadlineMs }),
       );
     },
-    listening: async (container) => listeners(await socketsOf(container, local ? null : control.command)),
+    listening: async (container) => parseListeningPorts(await socketsOf(container, local ? null : control.command)),
     peers: async (container) => peersIn(await socketsOf(container, local ? null : control.command)),
     readFile,
     listFolder,
     logs,
     usage: () => {
-      if (local && rootless && !hasCgroup2()) return unmeasured;
+      if (local && rootless && !hasCgroup2()) return unsupportedUsageSampler;
       const sampler = usageSampler(docker, local);
       samplers.push(sampler);
       return sampler;
@@ -213,11 +216,11 @@ export function dockerEngine(docker: Docker, connection: Connection): Engine {
   return engine;
 }
 /** Error kinds that mean the engine connection failed, rather than the request for one container. */
-const lostEngine = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
-const lost = 'the event stream of the engine was lost';
+const connectionErrorKinds = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
+const streamLostMessage = 'the event stream of the engine was lost';
 
 /** Formats epoch ms as the engine API expects: `1795492703.274`. */
-const moment = (ms: number): string => (ms / 1_000).toFixed(3);
+const toApiTimestamp = (ms: number): string => (ms / 1_000).toFixed(3);
 
 type Summary = {
   Id?: string;
@@ -233,15 +236,15 @@ function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary
 }
 
 /** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */
-function toTime(answer: unknown): number {
-  const at = Date.parse(String((answer as { SystemTime?: unknown } | null)?.SystemTime));
+function toTime(response: unknown): number {
+  const at = Date.parse(String((response as { SystemTime?: unknown } | null)?.SystemTime));
   if (Number.isNaN(at)) throw new StackError('garbage', 'the engine does not tell the time');
   return at;
 }
 
 /** Formats the response of GET /version as `Docker 20.10.24` or `Podman 5.2.1`. */
-export function toVersion(answer: unknown): string {
-  const { Version, Components } = (answer ?? {}) as { Version?: unknown; Components?: { Name?: string }[] | null };
+export function toVersion(response: unknown): string {
+  const { Version, Components } = (response ?? {}) as { Version?: unknown; Components?: { Name?: string }[] | null };
   if (typeof Version !== 'string') throw new StackError('garbage', 'what answers there is no container engine');
   const podman = Components?.some(({ Name }) => Name?.startsWith('Podman')) ?? false;
   return `${podman ? 'Podman' : 'Docker'} ${Version.split('+', 1)[0]}`;

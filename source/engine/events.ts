@@ -39,7 +39,7 @@ type RawEvent = Partial<{
  * Parses a line of the event stream; null if it is not a watched event. A container joining or leaving a network
  * becomes `network-connect` or `network-disconnect`, with the container name supplied by `nameOf`.
  */
-export function toEvent(line: string, nameOf: (id: string) => string): EngineEvent | null {
+export function parseEngineEvent(line: string, nameOf: (id: string) => string): EngineEvent | null {
   let raw: RawEvent | null;
   try {
     raw = JSON.parse(line) as RawEvent | null;
@@ -49,11 +49,12 @@ export function toEvent(line: string, nameOf: (id: string) => string): EngineEve
   const attributes = withExitCode(raw?.Actor?.Attributes ?? {});
   const at = raw?.timeNano ? raw.timeNano / 1e6 : (raw?.time ?? 0) * 1000;
   if (raw?.Type === 'network' && (raw.Action === 'connect' || raw.Action === 'disconnect')) {
-    const told = 'podId' in attributes ? podmanNetwork(raw.Actor?.ID ?? '', attributes.network) : attributes;
-    const containerId = told.container ?? '';
+    const networkAttributes =
+      'podId' in attributes ? podmanNetwork(raw.Actor?.ID ?? '', attributes.network) : attributes;
+    const containerId = networkAttributes.container ?? '';
     if (containerId === '') return null;
     const action = `network-${raw.Action}`;
-    return { containerId, name: nameOf(containerId), project: null, action, at, attributes: told };
+    return { containerId, name: nameOf(containerId), project: null, action, at, attributes: networkAttributes };
   }
   const containerId = raw?.Actor?.ID ?? '';
   const action = toAction(raw?.Action ?? '', raw?.HealthStatus ?? attributes.health_status ?? '');
@@ -81,12 +82,12 @@ function toAction(action: string, health: string): string | null {
   if (action === 'died') return 'die';
   if (action === 'remove') return 'destroy';
   if (action === 'health_status') return `health_status: ${health}`.trimEnd();
-  const word = action.split(':', 1)[0] ?? '';
-  return (watchedActions as readonly string[]).includes(word) ? action : null;
+  const baseAction = action.split(':', 1)[0] ?? '';
+  return (watchedActions as readonly string[]).includes(baseAction) ? action : null;
 }
 
 /** Splits a byte stream into lines, even if a chunk ends in the middle of a line or character. */
-export async function* lines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+export async function* readStreamLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
   const decoder = new TextDecoder();
   let rest = '';
   for await (const chunk of chunks) {

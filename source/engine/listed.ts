@@ -1,11 +1,14 @@
 import { StackError } from '../base/errors.ts';
-import { listedAddress } from './address.ts';
+import { toMembersFileAddress } from './address.ts';
 import { parseProjectFile } from './project-file.ts';
 import { readText } from './text-file.ts';
 import type { Engine } from './types.ts';
 
 /** Returns a stub engine for members listed by address: it has no containers to control. @throws StackError `usage` */
-export async function openListed(path: string, env: Readonly<Record<string, string | undefined>>): Promise<Engine> {
+export async function openMembersFileEngine(
+  path: string,
+  env: Readonly<Record<string, string | undefined>>,
+): Promise<Engine> {
   const listed = parseProjectFile(await readText(path), path, env);
   if (listed.hosts !== undefined) {
     throw new StackError(
@@ -13,14 +16,14 @@ export async function openListed(path: string, env: Readonly<Record<string, stri
       `${path} names hosts: call it .paws-top.yaml, and run paws-top in its folder without --config`,
     );
   }
-  const none = async (): Promise<never> => {
+  const unsupported = async (): Promise<never> => {
     throw new StackError(
       'precondition',
       `${listed.stack} is known by its members' addresses alone: for this paws-top needs the engine that their containers run on`,
     );
   };
   return {
-    address: listedAddress(path),
+    address: toMembersFileAddress(path),
     local: false,
     machine: { name: listed.stack, addresses: [], door: null, reach: async () => null },
     clientEnvironment: async () => ({}),
@@ -38,13 +41,21 @@ export async function openListed(path: string, env: Readonly<Record<string, stri
     processes: async () => [],
     listening: async () => [],
     peers: async () => [],
-    exec: none,
-    readFile: none,
-    logs: none,
+    exec: unsupported,
+    readFile: unsupported,
+    logs: unsupported,
     usage: () => ({ sample: async () => new Map() }),
     control: {
-      ...{ kill: none, stop: none, start: none, restart: none, pause: none, unpause: none, networksOf: none },
-      ...{ disconnect: none, connect: none, runBeside: none, command: none },
+      ...{
+        kill: unsupported,
+        stop: unsupported,
+        start: unsupported,
+        restart: unsupported,
+        pause: unsupported,
+        unpause: unsupported,
+        networksOf: unsupported,
+      },
+      ...{ disconnect: unsupported, connect: unsupported, runBeside: unsupported, command: unsupported },
     },
     close: () => {},
   };

@@ -16,12 +16,12 @@ export async function openLog(
   const path = `/containers/${encodeURIComponent(id)}/logs`;
   const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
   const call = { what: 'read logs', path, query, deadlineMs };
-  const stream = (await getStream(docker, call, signal).catch(explain)) as IncomingMessage;
+  const stream = (await getStream(docker, call, signal).catch(rethrowLogError)) as IncomingMessage;
   // Framing is inferred from the TTY: the content type shows it only if both sides use API 1.42 or newer.
   return { stream, framed: !tty, stampsParts: stream.headers['libpod-api-version'] !== undefined };
 }
 
-function explain(error: StackError): never {
+function rethrowLogError(error: StackError): never {
   if ((error.cause as { statusCode?: number } | undefined)?.statusCode !== 501) throw error;
   throw new StackError('rejected', 'its logging driver keeps nothing that can be read', { cause: error.cause });
 }

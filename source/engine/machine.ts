@@ -2,12 +2,12 @@ import { lookup } from 'node:dns/promises';
 import { existsSync } from 'node:fs';
 import { homedir, hostname, networkInterfaces } from 'node:os';
 import type Docker from 'dockerode';
-import { plain } from '../base/format.ts';
-import { hostIn } from './address.ts';
+import { sanitizeLine } from '../base/format.ts';
+import { engineHostOf } from './address.ts';
 import { getJson, isNotFound } from './request.ts';
-import type { FarSide } from './ssh/far-side.ts';
-import type { Line } from './ssh/line.ts';
-import { readText } from './surroundings.ts';
+import type { RemoteHostInfo } from './ssh/far-side.ts';
+import type { SshConnection } from './ssh/line.ts';
+import { readTextOrNull } from './surroundings.ts';
 import type { Endpoint } from './types.ts';
 
 /** The machine that an engine runs on. */
@@ -23,22 +23,22 @@ export type EngineMachine = {
 };
 
 /** Fields of the GET /info response. */
-export type Info = { readonly Name?: string; readonly OperatingSystem?: string };
+export type EngineInfoResponse = { readonly Name?: string; readonly OperatingSystem?: string };
 
-type Whose = { readonly local: boolean; readonly machine: EngineMachine };
+type EngineLocation = { readonly local: boolean; readonly machine: EngineMachine };
 
 /** Determines whether the engine is local by querying it, since a local socket or loopback port may be forwarded. */
-export async function whoseMachine(
+export async function locateEngine(
   docker: Docker,
   address: string,
-  info: Info,
-  ssh: { readonly line: Line; readonly far: FarSide } | null,
-): Promise<Whose> {
-  const host = hostIn(address);
-  const name = plain(info.Name ?? '').trim() || (host ?? address);
+  info: EngineInfoResponse,
+  ssh: { readonly line: SshConnection; readonly far: RemoteHostInfo } | null,
+): Promise<EngineLocation> {
+  const host = engineHostOf(address);
+  const name = sanitizeLine(info.Name ?? '').trim() || (host ?? address);
   if (ssh !== null) {
     const reach = async (there: Endpoint): Promise<Endpoint> => {
-      const port = await ssh.line.forward(orElse(there.host, '127.0.0.1'), there.port);
+      const port = await ssh.line.forward(resolveWildcard(there.host, '127.0.0.1'), there.port);
       return { via: 'ssh', host: '127.0.0.1', port, there };
     };
     return { local: false, machine: { name, addresses: ssh.far.addresses, door: ssh.far.port, reach } };
@@ -46,12 +46,16 @@ export async function whoseMachine(
   const door = host === null ? null : Number(new URL(address).port || 443);
   if (host !== null && !isLoopback(host)) {
     const addresses = (await lookup(host, { all: true })).map((found) => found.address);
-    return { local: false, machine: { name, addresses: [host, ...addresses], door, reach: publishedAt(host) } };
+    return { local: false, machine: { name, addresses: [host, ...addresses], door, reach: reachPublishedAt(host) } };
   }
-  const isNamesake = process.platform === 'linux' && info.Name === hostname();
-  const shares = !isNamesake ? 'nothing' : ownSocket.test(address) ? 'processes' : await sharedWithUs(docker);
+  const hasSameHostname = process.platform === 'linux' && info.Name === hostname();
+  const shares = !hasSameHostname
+    ? 'nothing'
+    : defaultSocketPattern.test(address)
+      ? 'processes'
+      : await detectSharedNamespace(docker);
   if (shares === 'processes') return { local: true, machine: thisMachine() };
-  const reach = shares === 'network' || isDesktop(address, info) ? publishedAt('127.0.0.1') : async () => null;
+  const reach = shares === 'network' || isDesktop(address, info) ? reachPublishedAt('127.0.0.1') : async () => null;
   return { local: false, machine: { name, addresses: [], door, reach } };
 }
 
@@ -59,57 +63,63 @@ export const thisMachine = (): EngineMachine => ({
   name: hostname(),
   // Computed on each access, because a laptop can change networks while paws-top is running.
   get addresses() {
-    return Object.entries(networkInterfaces()).flatMap(([card, addresses = []]) =>
-      isInner(card) ? [] : addresses.filter(({ internal }) => !internal).map(({ address }) => address),
+    return Object.entries(networkInterfaces()).flatMap(([interfaceName, addresses = []]) =>
+      isContainerInterface(interfaceName)
+        ? []
+        : addresses.filter(({ internal }) => !internal).map(({ address }) => address),
     );
   },
   door: null,
-  reach: async (there) => ({ ...there, host: orElse(there.host, '127.0.0.1') }),
+  reach: async (there) => ({ ...there, host: resolveWildcard(there.host, '127.0.0.1') }),
 });
 
 /** Reaches the published ports of a machine at `host`, except those bound to a remote machine's loopback. */
-export const publishedAt =
+export const reachPublishedAt =
   (host: string): EngineMachine['reach'] =>
   async (there) =>
     there.via !== 'published' || (isLoopback(there.host) && !isLoopback(host))
       ? null
-      : { ...there, host: orElse(there.host, host) };
+      : { ...there, host: resolveWildcard(there.host, host) };
 
 /** Whether an interface belongs to a container network. Its addresses do not identify the machine. */
-export const isInner = (card: string): boolean => /^(docker|br-|veth|podman|cni)/.test(card);
-export const isEvery = (address: string): boolean => address === '' || address === '0.0.0.0' || address === '::';
+export const isContainerInterface = (interfaceName: string): boolean =>
+  /^(docker|br-|veth|podman|cni)/.test(interfaceName);
+export const isWildcardAddress = (address: string): boolean =>
+  address === '' || address === '0.0.0.0' || address === '::';
 const isLoopback = (host: string): boolean => host === 'localhost' || host.startsWith('127.') || host === '::1';
-const orElse = (bound: string, host: string): string => (isEvery(bound) ? host : bound);
+const resolveWildcard = (bound: string, host: string): string => (isWildcardAddress(bound) ? host : bound);
 
 /** Matches the default socket paths of Docker and Podman. */
-const ownSocket = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|podman\/podman)\.sock$/;
+const defaultSocketPattern = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|podman\/podman)\.sock$/;
 
 /**
  * Checks what the engine shares with this machine, since host names such as `debian` are not unique. A local container
  * process has its ID in its mounts (/etc/hostname). An engine that shares only the network (as in a pod) has its
  * bridges here. With no running containers there is nothing to confuse, so the engine counts as local.
  */
-async function sharedWithUs(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
-  const ask = (path: string) => getJson(docker, { what: 'look at containers', path, deadlineMs: 15_000 });
+async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
+  const query = (path: string) => getJson(docker, { what: 'look at containers', path, deadlineMs: 15_000 });
   type Running = { Id: string; NetworkSettings?: { Networks?: Record<string, { NetworkID?: string }> | null } };
-  const running = (await ask('/containers/json')) as readonly Running[];
+  const running = (await query('/containers/json')) as readonly Running[];
   if (running.length === 0) return 'processes';
   for (const { Id } of running.slice(-3)) {
-    const found = (await ask(`/containers/${Id}/json`).catch((error: unknown) => {
+    const found = (await query(`/containers/${Id}/json`).catch((error: unknown) => {
       if (!isNotFound(error)) throw error;
     })) as { State?: { Pid?: number } } | undefined;
-    if (readText(`/proc/${found?.State?.Pid}/mountinfo`)?.includes(Id)) return 'processes';
+    if (readTextOrNull(`/proc/${found?.State?.Pid}/mountinfo`)?.includes(Id)) return 'processes';
   }
-  const cards = readText('/proc/net/dev') ?? '';
+  const interfaceTable = readTextOrNull('/proc/net/dev') ?? '';
   const networks = running.flatMap(({ NetworkSettings }) => Object.values(NetworkSettings?.Networks ?? {}));
-  return networks.some(({ NetworkID = '' }) => cards.includes(`br-${NetworkID.slice(0, 12)}:`)) ? 'network' : 'nothing';
+  return networks.some(({ NetworkID = '' }) => interfaceTable.includes(`br-${NetworkID.slice(0, 12)}:`))
+    ? 'network'
+    : 'nothing';
 }
 
 /** Detects a desktop VM engine. It forwards published ports to the host's loopback, but not to a container's. */
-function isDesktop(address: string, { Name = '', OperatingSystem = '' }: Info): boolean {
+function isDesktop(address: string, { Name = '', OperatingSystem = '' }: EngineInfoResponse): boolean {
   if (existsSync('/.dockerenv')) return false;
   if (/\/podman\/(machine\/|[^/]+-api\.sock$)/.test(address)) return true;
-  const isInstalled = ownSocket.test(address) || address.startsWith('npipe:');
+  const isInstalled = defaultSocketPattern.test(address) || address.startsWith('npipe:');
   if (isInstalled && process.platform !== 'linux') return true;
   const isOurs = isInstalled || address.startsWith(`unix://${homedir()}/`) || address.endsWith(':2375');
   return isOurs && (/Desktop|OrbStack/.test(OperatingSystem) || /^(co)?lima/.test(Name));

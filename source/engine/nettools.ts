@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { StackError } from '../base/errors.ts';
 import { baseKind, ensureBaseImage } from './compose/base-image.ts';
 import { findCompose, openComposeProject } from './compose/compose.ts';
-import { classicBuilder, labelsOf } from './compose/images.ts';
+import { classicBuilder, imageLabelsOf } from './compose/images.ts';
 import { contextHash, onlyStages } from './compose/images-context.ts';
-import { buildStep } from './compose/images-progress.ts';
+import { parseBuildStep } from './compose/images-progress.ts';
 import { contextLabel } from './compose/shipped.ts';
-import { lastLines, type Run, type RunOptions, type RunResult } from './run.ts';
+import { lastLines, type RunResult, type RunSubprocess, type SubprocessOptions } from './run.ts';
 import { type EngineSetup, engineTools } from './setup/setup.ts';
 import { readMachine } from './setup/setup-machine.ts';
 import { stateDir } from './state-dir.ts';
@@ -43,28 +43,38 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
   const { folder, variables } = await openComposeProject({ project, composeFile: null, env });
   const wanted = variables.PAWS_BASE_IMAGE;
   const hash = await contextHash(folder, target, baseKind(wanted));
-  if ((await labelsOf(cli, [nettoolsImage])).get(nettoolsImage)?.[contextLabel] === hash) return;
+  if ((await imageLabelsOf(cli, [nettoolsImage])).get(nettoolsImage)?.[contextLabel] === hash) return;
   const workFolder = stateDir(env, project);
   const base = await ensureBaseImage({ wanted, cli, run, machine: readMachine(env), workFolder, say: onStep, signal });
   onStep(`building ${nettoolsImage}`);
   const builder = (await cli(['version'], { signal })).stdout.includes('Podman') ? classicBuilder : {};
-  const making = { folder, base, hash, options: { signal, env: builder, onLine: stepsTo(onStep) } };
+  const buildInput = { folder, base, hash, options: { signal, env: builder, onLine: stepsTo(onStep) } };
   const compose = await findCompose(run);
-  const built = compose === null ? await byBuilder(cli, making) : await byCompose(run, compose.command, making);
+  const built =
+    compose === null ? await buildWithCli(cli, buildInput) : await buildWithCompose(run, compose.command, buildInput);
   if (built.exitCode === 0) return;
   throw new StackError('rejected', `building ${nettoolsImage} failed:\n${lastLines(built, 20)}`);
 }
 
-type Making = { readonly folder: string; readonly base: string; readonly hash: string; readonly options: RunOptions };
+type BuildInput = {
+  readonly folder: string;
+  readonly base: string;
+  readonly hash: string;
+  readonly options: SubprocessOptions;
+};
 
 /** Builds through Compose, so that the image shares the builder and layers of the stack's images. */
-function byCompose(run: Run, command: readonly string[], { folder, base, hash, options }: Making): Promise<RunResult> {
+function buildWithCompose(
+  run: RunSubprocess,
+  command: readonly string[],
+  { folder, base, hash, options }: BuildInput,
+): Promise<RunResult> {
   const build = { context: folder, target, args: { BASE_IMAGE: base }, labels: { [contextLabel]: hash } };
   const input = JSON.stringify({ services: { [target]: { image: nettoolsImage, build } } });
   return run([...command, '--project-name', 'paws-top-nettools', '--file', '-', 'build'], { ...options, input });
 }
 
-async function byBuilder(cli: Run, { folder, base, hash, options }: Making): Promise<RunResult> {
+async function buildWithCli(cli: RunSubprocess, { folder, base, hash, options }: BuildInput): Promise<RunResult> {
   const named = ['--target', target, '--tag', nettoolsImage, '--label', `${contextLabel}=${hash}`];
   // Docker's classic builder would also build every stage that precedes the target.
   const input = onlyStages(await readFile(join(folder, 'Dockerfile'), 'utf8'), target);
@@ -73,7 +83,7 @@ async function byBuilder(cli: Run, { folder, base, hash, options }: Making): Pro
 
 function stepsTo(onStep: (text: string) => void): (line: string) => void {
   return (line) => {
-    const step = buildStep(line);
+    const step = parseBuildStep(line);
     if (step !== null) onStep(step);
   };
 }

@@ -2,8 +2,8 @@ import { readdir, readFile } from 'node:fs/promises';
 import type { Engine, Process } from './types.ts';
 
 /** Parses the table from GET /containers/ID/top. Its last column is the command with its arguments. */
-export function toProcesses(answer: unknown): readonly Process[] {
-  const { Titles, Processes } = (answer ?? {}) as {
+export function toProcesses(response: unknown): readonly Process[] {
+  const { Titles, Processes } = (response ?? {}) as {
     Titles?: readonly string[];
     Processes?: readonly string[][] | null;
   };
@@ -19,7 +19,7 @@ export function toProcesses(answer: unknown): readonly Process[] {
  * Reads a local process and its descendants from /proc. The result matches the engine's `top` but avoids running `ps`
  * for each container. Returns null if the process has exited or the kernel does not provide the data.
  */
-export async function processesBelow(pid: number | string): Promise<readonly Process[] | null> {
+export async function readProcessTree(pid: number | string): Promise<readonly Process[] | null> {
   const read = (file: string) => readFile(`/proc/${pid}/${file}`, 'utf8').catch(() => null);
   const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
   const [command, status, ...lists] = await Promise.all(
@@ -30,7 +30,7 @@ export async function processesBelow(pid: number | string): Promise<readonly Pro
   );
   if (command == null || uid === undefined || lists.every((list) => list === null)) return null;
   const children = lists.flatMap((list) => list?.match(/\d+/g) ?? []);
-  const below = await Promise.all(children.map(processesBelow));
+  const below = await Promise.all(children.map(readProcessTree));
   const own = { owner: `${uid}:${gid}`, argv: command.replaceAll('\0', ' ').trim().split(/\s+/) };
   return [own, ...below.flatMap((each) => each ?? [])];
 }
@@ -47,8 +47,8 @@ export async function environmentOf(
   id: string,
   { argv, owner }: Process,
 ): Promise<Readonly<Record<string, string>> | null> {
-  const look = `for p in /proc/[0-9]*; do [ "$(tr '\\0' ' ' <$p/cmdline)" = "$0 " ] && exec cat $p/environ; done; exit 1`;
-  const { exitCode, output } = await control.command(id, ['sh', '-c', `{ ${look}; } 2>/dev/null`, argv.join(' ')], {
+  const script = `for p in /proc/[0-9]*; do [ "$(tr '\\0' ' ' <$p/cmdline)" = "$0 " ] && exec cat $p/environ; done; exit 1`;
+  const { exitCode, output } = await control.command(id, ['sh', '-c', `{ ${script}; } 2>/dev/null`, argv.join(' ')], {
     user: owner,
   });
   if (exitCode !== 0) return null;
@@ -70,14 +70,14 @@ export async function socketsOf(
 }
 
 /** Returns non-loopback listening ports from /proc/net/tcp lines: `0: 00000000:1F48 00000000:0000 0A …` (0A is LISTEN). */
-export function listeners(text: string): readonly number[] {
+export function parseListeningPorts(text: string): readonly number[] {
   const found = text.matchAll(/^\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) [0-9A-F]+:0000 0A /gm);
   const outer = [...found].filter(([, address = '']) => !/^(.{6}7F|0{24}01000000)$/.test(address));
   return [...new Set(outer.map(([, , port = '']) => Number.parseInt(port, 16)))].sort((a, b) => a - b);
 }
 
 /** States in which the local end is still open: ESTABLISHED, SYN_SENT and CLOSE_WAIT (tcp_states.h). */
-const held = new Set(['01', '02', '08']);
+const openStates = new Set(['01', '02', '08']);
 
 /** One end of a TCP connection: its local port, peer address, owning user and socket inode. */
 export type Socket = {
@@ -93,9 +93,9 @@ export function connectionsIn(text: string): readonly Socket[] {
   const lines = text.matchAll(/^ *\d+: \w+:(\w{4}) (\w+):(\w{4}) (\w\w) \S+ \S+ \S+ +(\d+) +\d+ (\d+)/gm);
   return [...lines].flatMap(([, own = '', address = '', port = '', state = '', uid, inode = '']) => {
     // Each 32-bit group is in host byte order. For IPv6, only loopback and IPv4-mapped addresses are supported.
-    const four = address.replace(/^0{16}FFFF0000/, '').replace(/^0{24}01000000$/, '0100007F');
-    if (!held.has(state) || four.length !== 8) return [];
-    const peer = `${Buffer.from(four, 'hex').reverse().join('.')}:${Number.parseInt(port, 16)}`;
+    const ipv4Hex = address.replace(/^0{16}FFFF0000/, '').replace(/^0{24}01000000$/, '0100007F');
+    if (!openStates.has(state) || ipv4Hex.length !== 8) return [];
+    const peer = `${Buffer.from(ipv4Hex, 'hex').reverse().join('.')}:${Number.parseInt(port, 16)}`;
     return [{ port: Number.parseInt(own, 16), peer, uid: Number(uid), inode, established: state === '01' }];
   });
 }

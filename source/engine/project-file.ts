@@ -1,7 +1,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import type { App } from '../base/app.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
-import type { System } from '../base/topology.ts';
+import type { SystemName } from '../base/topology.ts';
 import { warnOnce } from '../base/warnings.ts';
 import { isMapping, type Path, parseUserDocument, type UserDocument } from './files/document.ts';
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
@@ -20,8 +20,8 @@ export type ProjectFile = {
   readonly hosts?: readonly string[];
   /** The top-level `sslmode` and `sslrootcert`: the default for every member. */
   readonly ssl?: SslSettings;
-  readonly systems: Readonly<Record<string, SaidSystem>>;
-  readonly services: Readonly<Record<string, SaidService>>;
+  readonly systems: Readonly<Record<string, ConfiguredSystem>>;
+  readonly services: Readonly<Record<string, ConfiguredService>>;
   /** Applications that should survive a drill. */
   readonly apps: readonly App[];
   /** Prefixes a problem with the file name and line number of a service's entry. */
@@ -35,22 +35,22 @@ export type SslSettings = {
   readonly sslrootcert?: string;
 };
 /** Connection settings, with environment variables already expanded. */
-export type Settings = SslSettings & {
+export type ConfiguredSettings = SslSettings & {
   readonly port?: number;
   readonly tls?: boolean;
   readonly user?: string;
   readonly password?: string;
   readonly database?: string;
-  readonly postgres?: Settings;
+  readonly postgres?: ConfiguredSettings;
 };
 /** A null `port` means the system's default port. */
-type Place = { readonly host: string; readonly port: number | null; readonly tls: boolean };
-export type SaidSystem = {
-  readonly members: readonly (Place & { readonly name: string })[];
-  readonly settings: Settings;
+type ConfiguredAddress = { readonly host: string; readonly port: number | null; readonly tls: boolean };
+export type ConfiguredSystem = {
+  readonly members: readonly (ConfiguredAddress & { readonly name: string })[];
+  readonly settings: ConfiguredSettings;
 };
 /** A null `system` means that the system is auto-discovered. */
-export type SaidService = { readonly system: string | null; readonly settings: Settings };
+export type ConfiguredService = { readonly system: string | null; readonly settings: ConfiguredSettings };
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -66,7 +66,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   for (const problem of findProblems(projectSchema, document, { notify })) warnOnce(problem);
   const file = validate(projectSchema, document, { ...(expand(rest, [], env, document) as object), stack });
 
-  const withPaths = (settings: Settings): Settings => ({
+  const withPaths = (settings: ConfiguredSettings): ConfiguredSettings => ({
     ...settings,
     ...(settings.sslrootcert && settings.sslrootcert !== 'system'
       ? { sslrootcert: resolve(dirname(path), settings.sslrootcert) }
@@ -75,7 +75,7 @@ export function parseProjectFile(text: string, path: string, env: Env): ProjectF
   });
   const { sslmode, sslrootcert } = file;
   const hosts = (file.hosts ?? []).filter((host) => host !== ''); // from an empty variable
-  const systems = (Object.keys(systemSchemas) as System[]).flatMap((name) => {
+  const systems = (Object.keys(systemSchemas) as SystemName[]).flatMap((name) => {
     const system = file[name];
     if (system === undefined) return [];
     const { members, ...settings } = system;
@@ -137,11 +137,13 @@ function expand(value: unknown, path: Path, env: Env, document: UserDocument): u
 }
 
 /** Members in a list are named after their host, with the port if they share the host. */
-function withNames(members: readonly Place[] | Readonly<Record<string, Place>>): SaidSystem['members'] {
-  if (!Array.isArray(members)) return Object.entries(members).map(([name, place]) => ({ name, ...place }));
-  const byHost = Map.groupBy(members, ({ host }: Place) => host);
-  return members.map((place: Place) => ({
-    name: byHost.get(place.host)?.length === 1 ? place.host : `${place.host}:${place.port ?? ''}`,
-    ...place,
+function withNames(
+  members: readonly ConfiguredAddress[] | Readonly<Record<string, ConfiguredAddress>>,
+): ConfiguredSystem['members'] {
+  if (!Array.isArray(members)) return Object.entries(members).map(([name, address]) => ({ name, ...address }));
+  const byHost = Map.groupBy(members, ({ host }: ConfiguredAddress) => host);
+  return members.map((address: ConfiguredAddress) => ({
+    name: byHost.get(address.host)?.length === 1 ? address.host : `${address.host}:${address.port ?? ''}`,
+    ...address,
   }));
 }

@@ -7,8 +7,8 @@ export const isOneOff = (labels: Readonly<Record<string, string>>): boolean =>
 
 /** Sets `replica` on the containers of scaled services. The list may span several projects. */
 export function withReplicaNames(all: readonly ContainerDetails[]): readonly ContainerDetails[] {
-  const lasting = all.flatMap(({ container, labels }) => (isOneOff(labels) ? [] : [container]));
-  const projects = Map.groupBy(lasting, ({ project }) => project);
+  const longRunning = all.flatMap(({ container, labels }) => (isOneOff(labels) ? [] : [container]));
+  const projects = Map.groupBy(longRunning, ({ project }) => project);
   const namers = new Map([...projects].map(([project, containers]) => [project, replicaNamer(containers)]));
   return all.map((details) => {
     const named = namers.get(details.container.project)?.(details.container);

@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { countdown } from '../base/countdown.ts';
 import { StackError } from '../base/errors.ts';
-import { patience } from '../base/patience.ts';
+import { timeoutMultiplier } from '../base/patience.ts';
 
 /** An engine API request. `what` names it in messages, such as `list containers`. */
 type Call = {
@@ -16,7 +16,7 @@ type Call = {
  * Runs one call with a timeout. On expiry the signal is aborted, and the promise rejects even if the call ignores the
  * signal (docker-modem never calls back if the engine closes the connection mid-response).
  */
-export async function withDeadline<T>(
+export async function withEngineTimeout<T>(
   what: string,
   deadlineMs: number,
   run: (signal: AbortSignal) => Promise<T>,
@@ -24,7 +24,7 @@ export async function withDeadline<T>(
   const controller = new AbortController();
   const startedAt = performance.now();
   let stop = () => {};
-  const waitMs = Math.round(deadlineMs * patience());
+  const waitMs = Math.round(deadlineMs * timeoutMultiplier());
   const expired = new Promise<never>((_, reject) => {
     stop = countdown(waitMs, () => {
       reject(new StackError('timeout', `the engine has not answered (${what}) within ${waitMs / 1000} s`));
@@ -42,7 +42,7 @@ export async function withDeadline<T>(
 
 /** Sends a GET request and parses the JSON response. */
 export function getJson(docker: Docker, call: Call): Promise<unknown> {
-  return withDeadline(call.what, call.deadlineMs, async (signal) => {
+  return withEngineTimeout(call.what, call.deadlineMs, async (signal) => {
     const text = (await readAll(await openStream(docker, call, signal), Number.POSITIVE_INFINITY)).toString();
     try {
       return JSON.parse(text) as unknown;
@@ -54,47 +54,53 @@ export function getJson(docker: Docker, call: Call): Promise<unknown> {
 
 /** Sends a GET request and returns the body; stops reading once `limit` bytes have arrived. */
 export function getBytes(docker: Docker, call: Call, limit: number): Promise<Buffer> {
-  return withDeadline(call.what, call.deadlineMs, async (signal) =>
+  return withEngineTimeout(call.what, call.deadlineMs, async (signal) =>
     readAll(await openStream(docker, call, signal), limit),
   );
 }
 
 /** Sends a GET request for a stream. The timeout applies only until the stream starts; `signal` ends it. */
 export async function getStream(docker: Docker, call: Call, signal: AbortSignal): Promise<Readable> {
-  return withDeadline(call.what, call.deadlineMs, (expired) =>
+  return withEngineTimeout(call.what, call.deadlineMs, (expired) =>
     openStream(docker, call, AbortSignal.any([signal, expired])),
   );
 }
 
 /** A request that changes state or starts a stream. `body` is sent as JSON. */
-type Command = Call & { readonly method: 'POST' | 'DELETE'; readonly body?: object };
+type MutatingCall = Call & { readonly method: 'POST' | 'DELETE'; readonly body?: object };
 
 /** Sends a POST or DELETE and returns the JSON response, or null if it is empty. 304 (not modified) is not an error. */
-export async function send(docker: Docker, command: Command): Promise<unknown> {
-  return withDeadline(command.what, command.deadlineMs, async (signal) => {
-    const answer = await dial(docker, { ...changing(command), abortSignal: signal });
-    return Buffer.isBuffer(answer) ? null : answer;
+export async function send(docker: Docker, command: MutatingCall): Promise<unknown> {
+  return withEngineTimeout(command.what, command.deadlineMs, async (signal) => {
+    const response = await dial(docker, { ...toModemOptions(command), abortSignal: signal });
+    return Buffer.isBuffer(response) ? null : response;
   });
 }
 
 /** Sends a POST that returns a stream. The stream must start within the timeout; the caller closes it. */
-export function sendForStream(docker: Docker, command: Command): Promise<Readable> {
-  return withDeadline(command.what, command.deadlineMs, async (signal) => {
-    return (await dial(docker, { ...changing(command), isStream: true, abortSignal: signal })) as Readable;
+export function sendForStream(docker: Docker, command: MutatingCall): Promise<Readable> {
+  return withEngineTimeout(command.what, command.deadlineMs, async (signal) => {
+    return (await dial(docker, { ...toModemOptions(command), isStream: true, abortSignal: signal })) as Readable;
   });
 }
 
-function changing({ method, path, query = {}, body = {} }: Command): object {
+function toModemOptions({ method, path, query = {}, body = {} }: MutatingCall): object {
   const options = { _query: { ...query }, _body: body }; // docker-modem omits an empty body
-  const asked = Object.keys(query).length === 0 ? path : `${path}?`;
-  return { method, path: asked, options, statusCodes: succeeds };
+  const requestPath = Object.keys(query).length === 0 ? path : `${path}?`;
+  return { method, path: requestPath, options, statusCodes: commandStatusCodes };
 }
-const fails = { 400: 'bad parameter', 403: 'forbidden', 404: 'not found', 409: 'conflict', 500: 'server error' };
-const succeeds = { 200: true, 201: true, 204: true, 304: true, ...fails };
+const errorStatusCodes = {
+  400: 'bad parameter',
+  403: 'forbidden',
+  404: 'not found',
+  409: 'conflict',
+  500: 'server error',
+};
+const commandStatusCodes = { 200: true, 201: true, 204: true, 304: true, ...errorStatusCodes };
 
 function openStream(docker: Docker, { path, query = {} }: Call, abortSignal: AbortSignal): Promise<Readable> {
   const options = { ...query };
-  const statusCodes = { 200: true, ...fails };
+  const statusCodes = { 200: true, ...errorStatusCodes };
   const request = { method: 'GET', path: `${path}?`, options, abortSignal, isStream: true, statusCodes };
   return dial(docker, request) as Promise<Readable>;
 }
@@ -102,10 +108,10 @@ function openStream(docker: Docker, { path, query = {} }: Call, abortSignal: Abo
 function dial(docker: Docker, request: object): Promise<unknown> {
   const modem = docker.modem as Docker['modem'] & { dial(options: object, done: Done): void };
   return new Promise((resolve, reject) => {
-    modem.dial(request, (error, answer) => (error === null ? resolve(answer) : reject(error)));
+    modem.dial(request, (error, response) => (error === null ? resolve(response) : reject(error)));
   });
 }
-type Done = (error: Error | null, answer: unknown) => void;
+type Done = (error: Error | null, response: unknown) => void;
 
 async function readAll(stream: Readable, limit: number): Promise<Buffer> {
   const chunks: Buffer[] = [];

@@ -2,7 +2,7 @@ import { constants } from 'node:os';
 import { createInterface } from 'node:readline';
 import { execa } from 'execa';
 
-export type RunOptions = {
+export type SubprocessOptions = {
   /** Added to the environment that `createRun` was given. */
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;
@@ -22,7 +22,7 @@ export type RunResult = {
 };
 
 /** Runs a program without a shell and without a terminal; a failure is a result, not an exception. */
-export type Run = (argv: readonly string[], options?: RunOptions) => Promise<RunResult>;
+export type RunSubprocess = (argv: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
 
 /**
  * Delay between terminating a program and closing its pipes. It may leave a child process that keeps them open
@@ -32,7 +32,7 @@ const graceMs = 600;
 const forceKillMs = 500;
 
 /** Creates the runner for all subprocesses that are awaited. They get `env` instead of this process's environment. */
-export function createRun(env: NodeJS.ProcessEnv): Run {
+export function createRun(env: NodeJS.ProcessEnv): RunSubprocess {
   return async ([file = '', ...rest], options = {}) => {
     const { signal, onLine, timeoutMs } = options;
     signal?.throwIfAborted();
@@ -49,14 +49,14 @@ export function createRun(env: NodeJS.ProcessEnv): Run {
     });
     if (onLine !== undefined) createInterface({ input: child.all }).on('line', onLine);
     let timer: NodeJS.Timeout | undefined;
-    const hangUpIn = (ms: number) => {
+    const closePipesAfter = (ms: number) => {
       clearTimeout(timer);
       timer = setTimeout(() => {
         for (const pipe of [child.stdout, child.stderr, child.all]) pipe?.destroy();
       }, ms);
     };
-    const aborted = () => hangUpIn(graceMs);
-    if (timeoutMs !== undefined) hangUpIn(timeoutMs + graceMs);
+    const aborted = () => closePipesAfter(graceMs);
+    if (timeoutMs !== undefined) closePipesAfter(timeoutMs + graceMs);
     signal?.addEventListener('abort', aborted, { once: true });
     const result = await child.finally(() => {
       clearTimeout(timer);
@@ -68,7 +68,7 @@ export function createRun(env: NodeJS.ProcessEnv): Run {
 }
 
 /** The result of an interactive program. */
-export type Left = {
+export type InteractiveResult = {
   /** 127 means the program was not found; 128 + n means it was killed by signal n. */
   readonly exitCode: number;
 };
@@ -80,7 +80,7 @@ export type Left = {
 export type RunInteractive = (
   argv: readonly string[],
   options: { readonly env: Readonly<Record<string, string>>; readonly signal: AbortSignal },
-) => Promise<Left>;
+) => Promise<InteractiveResult>;
 
 /** As with `createRun`, the program gets only `env` and the per-call variables. */
 export function createRunInteractive(env: NodeJS.ProcessEnv): RunInteractive {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { overlaps } from './compose/preflight-network.ts';
-import { lastLines, type Run } from './run.ts';
-import { readText } from './surroundings.ts';
+import { cidrsOverlap } from './compose/preflight-network.ts';
+import { lastLines, type RunSubprocess } from './run.ts';
+import { readTextOrNull } from './surroundings.ts';
 
 /** Matches a masquerade rule for a bridge with Docker's naming pattern, so other programs' rules are never touched. */
 const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERADE)$/;
@@ -13,30 +13,30 @@ const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERAD
  * read (this needs root and iptables). Valid only for a local engine.
  */
 export async function readStaleRules(
-  run: Run,
+  run: RunSubprocess,
   subnets: readonly string[],
   root = '/',
 ): Promise<readonly string[] | null> {
   // Traffic between members passes these rules only if this is enabled (kernel, ip-sysctl, bridge-nf-call-iptables).
-  if (readText(join(root, 'proc/sys/net/bridge/bridge-nf-call-iptables'))?.trim() !== '1') return [];
+  if (readTextOrNull(join(root, 'proc/sys/net/bridge/bridge-nf-call-iptables'))?.trim() !== '1') return [];
   if (process.getuid?.() !== 0) return null;
   const saved = await run(['iptables-save', '-t', 'nat'], { timeoutMs: 2_000 });
-  return saved.exitCode === 0 ? staleAmong(saved.stdout, subnets, root) : null;
+  return saved.exitCode === 0 ? findStaleRules(saved.stdout, subnets, root) : null;
 }
 
-export function staleAmong(saved: string, subnets: readonly string[], root: string): readonly string[] {
+export function findStaleRules(saved: string, subnets: readonly string[], root: string): readonly string[] {
   // Read this process's network namespace, which /sys may not show, so that rules of bridges in use are kept.
-  const links = readText(join(root, 'proc/self/net/dev'));
+  const links = readTextOrNull(join(root, 'proc/self/net/dev'));
   if (links === null) return [];
   return saved.split('\n').flatMap((line) => {
     const [, rule = '', subnet = '', bridge = ''] = staleRule.exec(line) ?? [];
-    const stale = subnets.some((own) => overlaps(own, subnet)) && !links.includes(`${bridge}:`);
+    const stale = subnets.some((own) => cidrsOverlap(own, subnet)) && !links.includes(`${bridge}:`);
     return stale ? [rule] : [];
   });
 }
 
 /** Deletes the rules. Returns the error message of the first one that fails, or null if all were deleted. */
-export async function removeStaleRules(run: Run, rules: readonly string[]): Promise<string | null> {
+export async function removeStaleRules(run: RunSubprocess, rules: readonly string[]): Promise<string | null> {
   for (const rule of rules) {
     const argv = ['iptables', '-w', '5', '-t', 'nat', '-D', ...rule.split(' ')];
     const removed = await run(argv, { timeoutMs: 10_000 });

@@ -4,7 +4,7 @@ import { mkdir, open, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { StackError } from '../base/errors.ts';
-import { hostsIn, listedPath } from './address.ts';
+import { membersFilePathOf, splitHosts } from './address.ts';
 
 /** Returns a project's persistent state directory: `$XDG_STATE_HOME/paws-top/<project>` (XDG base directories). */
 export function stateDir(env: NodeJS.ProcessEnv, project: string): string {
@@ -26,7 +26,7 @@ export const isSameEngine = (env: NodeJS.ProcessEnv, address: string, other = se
 
 /** Converts an engine address to a file name. Symbolic links to a socket and the order of hosts do not affect it. */
 export function engineKey(address: string): string {
-  const canonical = hostsIn(address).map(withRealPath).toSorted().join(',');
+  const canonical = splitHosts(address).map(withRealPath).toSorted().join(',');
   const label = canonical
     .replace(/^\w+:\/*/, '')
     .replaceAll(/[^\w@-]+/g, '_')
@@ -35,7 +35,7 @@ export function engineKey(address: string): string {
 }
 
 function withRealPath(address: string): string {
-  const path = listedPath(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
+  const path = membersFilePathOf(address) ?? /^unix:\/\/(.+)/.exec(address)?.[1];
   if (path === undefined) return address;
   // Resolve the parent folder too: a stopped engine's socket may be missing while its folder (/var/run) is a link.
   const real = (name: string): string =>
@@ -47,7 +47,7 @@ const fullDisk = ['ENOSPC', 'EDQUOT'];
 const unwritable = ['EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR'];
 
 /** Creates a state directory and runs `write`. @throws StackError `precondition` naming the directory if it cannot be written */
-export async function keepingIn<T>(folder: string, write: () => Promise<T>): Promise<T> {
+export async function withStateDir<T>(folder: string, write: () => Promise<T>): Promise<T> {
   try {
     await mkdir(folder, { recursive: true, mode: 0o700 });
     return await write();
@@ -65,7 +65,7 @@ export async function keepingIn<T>(folder: string, write: () => Promise<T>): Pro
 export async function writePrivately(path: string, text: string): Promise<void> {
   const folder = dirname(path);
   const partial = `${path}.${process.pid}.new`;
-  await keepingIn(folder, async () => {
+  await withStateDir(folder, async () => {
     const file = await open(partial, 'w', 0o600);
     try {
       await file.writeFile(text);

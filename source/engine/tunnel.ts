@@ -5,8 +5,8 @@ import { isNotFound } from './request.ts';
 import type { Engine } from './types.ts';
 
 /** A private listener on 127.0.0.1 that forwards each connection through an exec to a port inside the container. */
-type Tunnel = { readonly port: number } & Listener;
-type Listener = { readonly server: Server; readonly sockets: Set<Socket> };
+type Tunnel = { readonly port: number } & TunnelListener;
+type TunnelListener = { readonly server: Server; readonly sockets: Set<Socket> };
 
 /** How long to keep an exec stream that no socket is waiting for: until the next poll. */
 const spareMs = 1_200;
@@ -40,7 +40,7 @@ export function closeTunnels(engine: Engine): void {
   tunnels.delete(engine);
 }
 
-function close({ server, sockets }: Listener): void {
+function close({ server, sockets }: TunnelListener): void {
   server.close();
   for (const socket of sockets) socket.destroy();
 }

@@ -3,7 +3,7 @@ import type Docker from 'dockerode';
 import type { Problem } from '../base/errors.ts';
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { Container, Member, Topology, Via } from '../base/topology.ts';
-import type { UsageClaim } from '../base/usage.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import type { EngineMachine } from './machine.ts';
 import type { ProjectFile } from './project-file.ts';
 
@@ -141,7 +141,7 @@ export type UsageSampler = {
   /** Samples these containers; rates are relative to the previous sample. Never throws: failures are Error values. */
   sample(
     containers: readonly { readonly id: string; readonly pid: number | null }[],
-  ): Promise<ReadonlyMap<string, UsageClaim | Error>>;
+  ): Promise<ReadonlyMap<string, ResourceUsageSample | Error>>;
 };
 
 /** A container's attachment to one network, with the settings needed to restore it. */
@@ -159,7 +159,7 @@ export type NetworkSettings = {
  * Operations that change a container. Each resolves when the engine has finished.
  * @throws StackError `not-running` if the container is in the wrong state (409), `rejected` if it does not exist
  */
-export type Control = {
+export type ContainerControl = {
   /** Sends `signal` (default SIGKILL). Disables the restart policy until the next start (moby daemon/kill.go). */
   kill(id: string, signal?: string): Promise<void>;
   /** `graceS` is the number of seconds until SIGKILL; it defaults to the container's stop timeout. */
@@ -237,7 +237,7 @@ export type Hosts = {
 export type Swarm = {
   has(containerId: string): boolean;
   /** Returns why this kind of fault cannot be injected into the container or undone; null if it can. */
-  refusal(containerId: string, deed: string): string | null;
+  refusal(containerId: string, action: string): string | null;
   /** Finds an endpoint for a port that no connected engine publishes. Overlay addresses are reachable only from inside. */
   endpoint(details: ContainerDetails, port: number): Promise<Endpoint | null>;
 };
@@ -293,6 +293,6 @@ export type Engine = {
   /** Streams a running or stopped container's log until `signal` aborts. @throws StackError `rejected` if unreadable */
   logs(id: string, range: LogRange, signal: AbortSignal): Promise<LogStream>;
   usage(): UsageSampler;
-  readonly control: Control;
+  readonly control: ContainerControl;
   close(): void;
 };

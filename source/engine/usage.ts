@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import type Docker from 'dockerode';
 import { StackError } from '../base/errors.ts';
-import type { UsageClaim } from '../base/usage.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import { type CgroupFiles, openCgroup, type RawUsage, withoutCache } from './cgroup.ts';
 import { getJson } from './request.ts';
 import type { UsageSampler } from './types.ts';
 
-type Target = { readonly id: string; readonly pid: number | null };
+type SampleTarget = { readonly id: string; readonly pid: number | null };
 type Sample = RawUsage & { readonly atMs: number };
 
 /** The state kept for one container between samples. */
@@ -14,7 +14,7 @@ type Watched = { readonly pid: number; readonly files: CgroupFiles | null; last:
 
 const deadlineMs = 3000;
 /** The sampling interval for remote engines. Sampling every second would cost half as much as the rest of the screen. */
-export const elsewhereEveryMs = 5000;
+export const remoteSampleIntervalMs = 5000;
 
 /**
  * Samples usage from kernel files for local containers, otherwise from the engine's one-shot stats. After `close`, it
@@ -28,7 +28,7 @@ export function usageSampler(
   const watched = new Map<string, Watched>();
   let closed = false;
 
-  function watch({ id, pid }: Target): Watched {
+  function watch({ id, pid }: SampleTarget): Watched {
     const before = watched.get(id);
     if (before !== undefined && before.pid === pid) return before;
     before?.files?.close();
@@ -37,7 +37,7 @@ export function usageSampler(
     return now;
   }
 
-  function forgetAllBut(targets: readonly Target[]): void {
+  function forgetAllBut(targets: readonly SampleTarget[]): void {
     const wanted = new Set(targets.map(({ id }) => id));
     for (const [id, { files }] of watched) {
       if (wanted.has(id)) continue;
@@ -46,31 +46,31 @@ export function usageSampler(
     }
   }
 
-  async function sampleOne(target: Target): Promise<UsageClaim> {
+  async function sampleOne(target: SampleTarget): Promise<ResourceUsageSample> {
     if (target.pid === null) throw new StackError('not-running', 'the container does not run');
     const entry = watch(target);
     const { files, last } = entry;
     const sample =
-      files === null ? await askEngine(docker, target.id) : { ...readFiles(files), atMs: performance.now() };
+      files === null ? await fetchEngineSample(docker, target.id) : { ...readFiles(files), atMs: performance.now() };
     entry.last = sample;
-    return toClaim(last, sample);
+    return computeUsageRates(last, sample);
   }
 
   return {
-    everyMs: local ? 0 : elsewhereEveryMs,
+    everyMs: local ? 0 : remoteSampleIntervalMs,
     sample: async (targets) => {
       forgetAllBut(targets);
-      const claims = new Map<string, UsageClaim | Error>();
+      const usages = new Map<string, ResourceUsageSample | Error>();
       await Promise.all(
         targets.map(async (target) => {
           try {
-            claims.set(target.id, await sampleOne(target));
+            usages.set(target.id, await sampleOne(target));
           } catch (error) {
-            claims.set(target.id, error as Error);
+            usages.set(target.id, error as Error);
           }
         }),
       );
-      return claims;
+      return usages;
     },
     close: () => {
       closed = true;
@@ -82,7 +82,7 @@ export function usageSampler(
 export const hasCgroup2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controllers');
 
 /** Used for rootless containers on cgroup v1, which have no own cgroups: Podman 5.4 reports the whole session for each. */
-export const unmeasured: UsageSampler = {
+export const unsupportedUsageSampler: UsageSampler = {
   sample: async (targets) =>
     new Map(
       targets.map(({ id }) => [id, new StackError('rejected', 'rootless containers need cgroup v2 to be measured')]),
@@ -101,7 +101,7 @@ function readFiles(files: CgroupFiles): RawUsage {
  * Computes rates between two samples, rounded to 0.01 % and whole bytes. A rate is null if there is no earlier sample
  * or its counter decreased (a new process).
  */
-export function toClaim(last: Sample | null, now: Sample): UsageClaim {
+export function computeUsageRates(last: Sample | null, now: Sample): ResourceUsageSample {
   const seconds = last === null ? 0 : (now.atMs - last.atMs) / 1000;
   const rate = (before: number | null | undefined, after: number | null) =>
     seconds <= 0 || before == null || after === null || after < before ? null : (after - before) / seconds;
@@ -109,13 +109,13 @@ export function toClaim(last: Sample | null, now: Sample): UsageClaim {
   return {
     cpuPercent: cpuNs === null ? null : Math.round(cpuNs / 1e5) / 100,
     memoryBytes: now.memoryBytes,
-    receivedBytesPerSecond: whole(rate(last?.received, now.received)),
-    sentBytesPerSecond: whole(rate(last?.sent, now.sent)),
+    receivedBytesPerSecond: roundOrNull(rate(last?.received, now.received)),
+    sentBytesPerSecond: roundOrNull(rate(last?.sent, now.sent)),
   };
 }
 
 /** Rounds to an integer; digits beyond the measured precision would only make recordings larger. */
-const whole = (value: number | null): number | null => (value === null ? null : Math.round(value));
+const roundOrNull = (value: number | null): number | null => (value === null ? null : Math.round(value));
 
 type Stats = Partial<{
   read: string;
@@ -125,10 +125,15 @@ type Stats = Partial<{
 }>;
 
 /** With `one-shot` (API 1.41), the engine does not wait a second to take a second sample. */
-async function askEngine(docker: Docker, id: string): Promise<Sample> {
+async function fetchEngineSample(docker: Docker, id: string): Promise<Sample> {
   const query = { stream: 0, 'one-shot': 1 };
-  const answer = await getJson(docker, { what: 'container stats', path: `/containers/${id}/stats`, query, deadlineMs });
-  return fromStats(answer as Stats, performance.now());
+  const response = await getJson(docker, {
+    what: 'container stats',
+    path: `/containers/${id}/stats`,
+    query,
+    deadlineMs,
+  });
+  return fromStats(response as Stats, performance.now());
 }
 
 /** Converts a stats response to a sample. Uses the engine's timestamp, because the response may have been delayed. */

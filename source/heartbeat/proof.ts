@@ -1,30 +1,30 @@
 import { countdown } from '../base/countdown.ts';
-import type { Beat } from '../base/heartbeat.ts';
+import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Access } from '../engine/types.ts';
-import type { Answer } from '../systems/kit/drills/ledger-store.ts';
+import type { WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
 /** Long enough for a busy machine to respond. */
 const timeoutMs = 5_000;
 
-type Write = { readonly since: number; readonly answer: Promise<Answer> };
+type Write = { readonly since: number; readonly answer: Promise<WriteOutcome> };
 /** Unanswered writes by member. Each occupies a server process, so it is awaited again rather than repeated. */
 const pending = new Map<string, Write>();
 
 /** Sends a test write that leaves no data behind. null means it could not be sent, not that other clients' writes fail. */
-export async function prove(way: Access): Promise<Beat | null> {
-  const open = await (systems[way.member.system] as System).writes?.prove?.();
-  if (open === undefined || (way.postgres ?? way).endpoint === null) return null;
-  const member = way.member.name;
-  const key = `${way.member.system} ${member}`;
-  const timeout = Promise.withResolvers<Answer>();
+export async function sendTestWrite(access: Access): Promise<HeartbeatState | null> {
+  const open = await (systems[access.member.system] as System).writes?.prove?.();
+  if (open === undefined || (access.postgres ?? access).endpoint === null) return null;
+  const member = access.member.name;
+  const key = `${access.member.system} ${member}`;
+  const timeout = Promise.withResolvers<WriteOutcome>();
   const stop = countdown(timeoutMs, () => timeout.resolve({ outcome: 'indeterminate', why: 'no answer' }));
   try {
     let write = pending.get(key);
     if (write === undefined) {
       const since = Date.now();
-      const client = open(way);
+      const client = open(access);
       // The member's own probe reports a failed connection.
       if ((await Promise.race([client.ready().catch(() => null), timeout.promise])) !== true) {
         client.close();

@@ -63,12 +63,12 @@ function withControl(character: string): string {
 }
 
 /** Returns the character that a chord types in a text field, or null if it is not printable. */
-export function typedBy(chord: string): string | null {
+export function printableCharOf(chord: string): string | null {
   if (chord === 'space') return ' ';
   return [...chord].length === 1 && !/\p{Control}/u.test(chord) ? chord : null;
 }
 
-const shown: Record<string, readonly [unicode: string, ascii: string]> = {
+const displayNames: Record<string, readonly [unicode: string, ascii: string]> = {
   up: ['↑', 'Up'],
   down: ['↓', 'Down'],
   left: ['←', 'Left'],
@@ -88,7 +88,7 @@ const shown: Record<string, readonly [unicode: string, ascii: string]> = {
 
 /** Formats a chord for display: `^R`, `↑`, `⇧Tab`. */
 export function showChord(chord: string, ascii = false): string {
-  const pair = shown[chord];
+  const pair = displayNames[chord];
   if (pair !== undefined) return pair[ascii ? 1 : 0];
   return chord.startsWith('ctrl+') ? `^${chord.slice(5).toUpperCase()}` : chord;
 }

@@ -1,10 +1,10 @@
 import { showChord } from './chord.ts';
 import { mouseHelp } from './mouse.ts';
 import { bindingsIn } from './resolve.ts';
-import { type Binding, type Scope, scopes } from './types.ts';
+import { type Binding, type KeyScope, scopes } from './types.ts';
 
 /** The heading of each scope in the help and the README. */
-const scopeTitles: Record<Scope, string> = {
+const scopeTitles: Record<KeyScope, string> = {
   global: 'Everywhere',
   list: 'In a list',
   log: 'In logs',
@@ -16,13 +16,13 @@ const scopeTitles: Record<Scope, string> = {
 };
 
 /** Whether a binding applies only when logs are available. */
-export const ofLogs = ({ scope, intent }: Binding): boolean =>
+export const isLogBinding = ({ scope, intent }: Binding): boolean =>
   scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';
 
 /** Groups the bindings that pass `offered` by scope, omitting empty scopes. */
 export function keyGroups(
   offered: (binding: Binding) => boolean = () => true,
-): readonly { readonly scope: Scope; readonly title: string; readonly bindings: readonly Binding[] }[] {
+): readonly { readonly scope: KeyScope; readonly title: string; readonly bindings: readonly Binding[] }[] {
   return scopes
     .map((scope) => ({ scope, title: scopeTitles[scope], bindings: bindingsIn(scope).filter(offered) }))
     .filter((group) => group.bindings.length > 0);
@@ -34,7 +34,7 @@ export function showChords(binding: Binding, ascii = false): string {
 }
 
 /** Returns the help entries for the keys available in every stack, followed by those for the mouse. */
-const groupsInWords = (): readonly {
+const helpGroups = (): readonly {
   readonly title: string;
   readonly deeds: readonly { readonly keys: string; readonly help: string }[];
 }[] => [
@@ -47,7 +47,7 @@ const groupsInWords = (): readonly {
 
 /** Formats the key table as Markdown for the documentation. */
 export function keysMarkdown(): string {
-  const rows = groupsInWords().flatMap(({ title, deeds }) =>
+  const rows = helpGroups().flatMap(({ title, deeds }) =>
     deeds.map(({ keys, help }) => {
       const each = keys.split(' ').map((key) => `\`${key}\``);
       return `| ${title} | ${each.join(' ')} | ${help.replaceAll('|', '\\|')} |`;
@@ -58,7 +58,7 @@ export function keysMarkdown(): string {
 
 /** The key table as plain text, for `paws-top keys`. */
 export function keysText(): string {
-  const blocks = groupsInWords().map(({ title, deeds }) =>
+  const blocks = helpGroups().map(({ title, deeds }) =>
     [title, ...deeds.map(({ keys, help }) => `  ${keys.padEnd(16)}${help}`)].join('\n'),
   );
   return `${blocks.join('\n\n')}\n`;

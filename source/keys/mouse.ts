@@ -1,8 +1,8 @@
 /** A mouse event at a cell (0-based row and column). `turns` is the number of wheel steps (negative is up); 0 is a click. */
-export type MouseDeed = { readonly row: number; readonly column: number; readonly turns: number };
+export type MouseAction = { readonly row: number; readonly column: number; readonly turns: number };
 
 /** Parses an SGR mouse report; null for other reports and for ignored events such as a button release. */
-export function mouseDeed(report: string, times = 1): MouseDeed | null {
+export function parseMouseAction(report: string, times = 1): MouseAction | null {
   const [, button, column, row] = /\[<(\d+);(\d+);(\d+)M$/.exec(report) ?? [];
   const turn = turns[button ?? ''];
   return turn === undefined ? null : { row: Number(row) - 1, column: Number(column) - 1, turns: turn * times };

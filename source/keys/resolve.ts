@@ -1,21 +1,21 @@
-import { typedBy } from './chord.ts';
+import { printableCharOf } from './chord.ts';
 import { bindings } from './table.ts';
-import type { Binding, Intent, Scope } from './types.ts';
+import type { Binding, Intent, KeyScope } from './types.ts';
 
-export type Resolved = { readonly binding: Binding } | { readonly text: string };
+export type ResolvedChord = { readonly binding: Binding } | { readonly text: string };
 
 /**
  * Resolves a chord against the active scopes, innermost first. If the innermost is `text`, every printable character is
  * text input, regardless of outer bindings. `enabled` filters out bindings that are currently unavailable.
  */
-export function resolve(
+export function resolveChord(
   chord: string,
-  live: readonly Scope[],
+  activeScopes: readonly KeyScope[],
   enabled: (binding: Binding) => boolean = () => true,
-): Resolved | null {
-  const typed = live[0] === 'text' ? typedBy(chord) : null;
+): ResolvedChord | null {
+  const typed = activeScopes[0] === 'text' ? printableCharOf(chord) : null;
   if (typed !== null) return { text: typed };
-  for (const scope of live) {
+  for (const scope of activeScopes) {
     const binding = bindingsIn(scope).find((candidate) => candidate.chords.includes(chord));
     if (binding !== undefined && enabled(binding)) return { binding };
   }
@@ -23,7 +23,7 @@ export function resolve(
 }
 
 /** The bindings of one scope, in the table's order. */
-export function bindingsIn(scope: Scope): readonly Binding[] {
+export function bindingsIn(scope: KeyScope): readonly Binding[] {
   return bindings.filter((binding) => binding.scope === scope);
 }
 

@@ -1,4 +1,4 @@
-import { isFurther, type Numbered, systemPanes, timelineNumber } from './panes.ts';
+import { isOptionalPane, type NumberedPane, systemPanes, timelineNumber } from './panes.ts';
 import type { Binding } from './types.ts';
 
 /** The single source of key bindings for the footer, `?`, palette, README and tests. A chord is unique within its scope. */
@@ -119,10 +119,10 @@ export const bindings: readonly Binding[] = [
     label: 'previous pane', help: 'Previous pane' },
   { id: 'pane.containers', chords: ['1'], scope: 'global', intent: { ui: 'pane', to: 'containers' },
     label: 'containers', help: 'The containers' },
-  ...systemPanes.filter((pane) => !isFurther(pane)).map(keyOf),
+  ...systemPanes.filter((pane) => !isOptionalPane(pane)).map(paneBindingOf),
   { id: 'pane.timeline', chords: [String(timelineNumber)], scope: 'global', intent: { ui: 'pane', to: 'timeline' },
     label: 'timeline', help: 'The timeline of events' },
-  ...systemPanes.filter(isFurther).map(keyOf),
+  ...systemPanes.filter(isOptionalPane).map(paneBindingOf),
   { id: 'pane.zoom', chords: ['z', '+', '_'], scope: 'global', intent: { ui: 'zoom' },
     label: 'full screen', help: 'The focused pane on the full screen, and back', hint: { priority: 40 } },
   { id: 'screen.hold', chords: ['p'], scope: 'global', intent: { ui: 'hold' },
@@ -216,9 +216,9 @@ export const bindings: readonly Binding[] = [
     label: 'erase all', help: 'Erase everything typed', hint: { priority: 20 } },
 ];
 
-function keyOf(pane: Numbered): Binding {
+function paneBindingOf(pane: NumberedPane): Binding {
   const { id, number, key } = pane;
   const intent = { ui: 'pane', to: id } as const;
   const bound = { id: `pane.${id}`, chords: [String(number)], scope: 'global', intent, ...key } as const;
-  return isFurther(pane) ? { ...bound, further: true } : bound;
+  return isOptionalPane(pane) ? { ...bound, further: true } : bound;
 }

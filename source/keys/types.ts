@@ -7,7 +7,7 @@ import type { SessionIntent } from '../ui/sessions/feature.ts';
 
 /** The contexts in which keys are active. The active scopes, innermost first, determine which binding a chord triggers. */
 export const scopes = ['global', 'list', 'log', 'sessions', 'dialog', 'drill', 'past', 'text'] as const;
-export type Scope = (typeof scopes)[number];
+export type KeyScope = (typeof scopes)[number];
 
 /** The action that a key requests, as data. Each feature defines its own intents. */
 export type Intent =
@@ -47,7 +47,7 @@ export type Binding = {
   readonly id: string;
   /** The first chord is shown in the footer. */
   readonly chords: readonly string[];
-  readonly scope: Scope;
+  readonly scope: KeyScope;
   readonly intent: Intent;
   /** One to three words, for footer and palette. */
   readonly label: string;

@@ -8,59 +8,59 @@ type Style = {
 
 const unstyled: Style = { foreground: '', background: '', on: [] };
 
-const kept = new Set([1, 2, 3, 4, 7]);
-const offs = new Map([
+const supportedAttributes = new Set([1, 2, 3, 4, 7]);
+const resetCodes = new Map([
   [22, [1, 2]],
   [23, [3]],
   [24, [4]],
   [27, [7]],
 ]);
-const selects = /^(?:\x1b\[|\x9b)([\d;:]*)m$/;
+const sgrPattern = /^(?:\x1b\[|\x9b)([\d;:]*)m$/;
 /** No realistic SGR sequence is longer than this. */
-const longest = 128;
-const known = new Map<string, string>();
+const maxSequenceLength = 128;
+const transitionCache = new Map<string, string>();
 
 /**
  * Applies an escape sequence to the style `sgr` and returns the new style as normalized SGR parameters (relative to a
  * reset; '' for none). Returns `sgr` unchanged if the sequence is not SGR or is too long.
  */
 export function sgrAfter(sgr: string, sequence: string): string {
-  if (sequence.length > longest) return sgr;
+  if (sequence.length > maxSequenceLength) return sgr;
   const transition = sgr + sequence;
-  let after = known.get(transition);
+  let after = transitionCache.get(transition);
   if (after === undefined) {
-    const parameters = selects.exec(sequence)?.[1];
-    after = parameters === undefined ? sgr : written(styled(styled(unstyled, sgr), parameters));
-    if (known.size > 1000) known.clear();
-    known.set(transition, after);
+    const parameters = sgrPattern.exec(sequence)?.[1];
+    after = parameters === undefined ? sgr : formatSgr(applySgr(applySgr(unstyled, sgr), parameters));
+    if (transitionCache.size > 1000) transitionCache.clear();
+    transitionCache.set(transition, after);
   }
   return after;
 }
 
-const written = (style: Style): string =>
+const formatSgr = (style: Style): string =>
   [...style.on, style.foreground, style.background].filter((part) => part !== '').join(';');
 
-function styled(style: Style, parameters: string): Style {
+function applySgr(style: Style, parameters: string): Style {
   let next = style;
   const parts = parameters.split(';');
-  while (parts.length > 0) next = step(next, parts);
+  while (parts.length > 0) next = applyNextAttribute(next, parts);
   return next;
 }
 
 /** Removes one attribute and its arguments from the front of `parts`, and applies it. */
-function step(style: Style, parts: string[]): Style {
+function applyNextAttribute(style: Style, parts: string[]): Style {
   const [first = '', ...sub] = (parts.shift() ?? '').split(':');
   const code = Number(first);
   if (code === 0) return unstyled;
   if (code === 38 || code === 48 || code === 58) {
-    const colour = sub.length > 0 ? extended(sub, true) : extended(parts, false);
+    const colour = sub.length > 0 ? takeExtendedColour(sub, true) : takeExtendedColour(parts, false);
     if (colour === null || code === 58) return style;
     return code === 38 ? { ...style, foreground: `38;${colour}` } : { ...style, background: `48;${colour}` };
   }
   if (code === 4 && sub[0] === '0') return without(style, [4]);
   if (code === 21) return withOn(style, 4);
-  if (kept.has(code)) return withOn(style, code);
-  const off = offs.get(code);
+  if (supportedAttributes.has(code)) return withOn(style, code);
+  const off = resetCodes.get(code);
   if (off !== undefined) return without(style, off);
   if (code === 39) return { ...style, foreground: '' };
   if (code === 49) return { ...style, background: '' };
@@ -77,7 +77,7 @@ const without = (style: Style, codes: readonly number[]): Style => ({
 });
 
 /** Consumes a colour (`5;208` or `2;255;128;0`) from `parts`; null if invalid. The colon form may include a colour space. */
-function extended(parts: string[], colons: boolean): string | null {
+function takeExtendedColour(parts: string[], colons: boolean): string | null {
   const how = parts.shift();
   const count = how === '5' ? 1 : how === '2' ? 3 : 0;
   if (colons && count === 3 && parts.length > 3) parts.shift();

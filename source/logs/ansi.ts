@@ -1,7 +1,7 @@
 import { sgrAfter } from './ansi-style.ts';
 
 /** A run of text in one style. `sgr` holds the parameters that set the style after a reset (`1;31`); '' for none. */
-export type Piece = { readonly text: string; readonly sgr: string };
+export type AnsiSpan = { readonly text: string; readonly sgr: string };
 
 const [esc, bell, cancel, substitute] = [0x1b, 0x07, 0x18, 0x1a];
 const special = /[\x1b\x90\x98\x9b-\x9f]/;
@@ -13,34 +13,34 @@ const nextSpecial = new RegExp(special, 'g');
  * underline and inverse, but never blink or conceal. Runs in linear time and stops after `most` code units of text.
  * Other control characters are kept; see harmless.ts.
  */
-export function piecesOf(text: string, keep: boolean, most = Number.POSITIVE_INFINITY): readonly Piece[] {
-  if (!special.test(text)) return text === '' || most <= 0 ? [] : [{ text: text.slice(0, most), sgr: '' }];
-  const pieces: Piece[] = [];
+export function parseAnsiSpans(text: string, keep: boolean, maxLength = Number.POSITIVE_INFINITY): readonly AnsiSpan[] {
+  if (!special.test(text)) return text === '' || maxLength <= 0 ? [] : [{ text: text.slice(0, maxLength), sgr: '' }];
+  const pieces: AnsiSpan[] = [];
   let sgr = '';
-  let said = '';
-  let room = most;
-  for (let at = 0; at < text.length && room > 0; ) {
+  let spanText = '';
+  let remaining = maxLength;
+  for (let at = 0; at < text.length && remaining > 0; ) {
     nextSpecial.lastIndex = at;
     const start = nextSpecial.exec(text)?.index ?? text.length;
-    said += text.slice(at, Math.min(start, at + room));
-    room -= start - at;
+    spanText += text.slice(at, Math.min(start, at + remaining));
+    remaining -= start - at;
     if (start === text.length) break;
     at = sequenceEnd(text, start);
     if (!keep || text[at - 1] !== 'm') continue;
     const next = sgrAfter(sgr, text.slice(start, at));
     if (next === sgr) continue;
-    if (said !== '') pieces.push({ text: said, sgr });
-    said = '';
+    if (spanText !== '') pieces.push({ text: spanText, sgr });
+    spanText = '';
     sgr = next;
   }
-  if (said !== '') pieces.push({ text: said, sgr });
+  if (spanText !== '') pieces.push({ text: spanText, sgr });
   return pieces;
 }
 
 /** Removes all escape sequences from a line. */
-export function stripped(text: string): string {
+export function stripEscapeSequences(text: string): string {
   if (!special.test(text)) return text;
-  return piecesOf(text, false)
+  return parseAnsiSpans(text, false)
     .map((piece) => piece.text)
     .join('');
 }

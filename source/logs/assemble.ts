@@ -1,15 +1,15 @@
-import { frameReader, type Message } from './frames.ts';
-import { partLength, plainReader } from './frames-plain.ts';
-import { stampReader } from './stamp.ts';
-import type { Moment } from './types.ts';
+import { createFrameReader, type EngineMessageCallback } from './frames.ts';
+import { createTtyStreamReader, dockerPartBytes } from './frames-plain.ts';
+import { createTimestampReader } from './stamp.ts';
+import type { LogTimestamp } from './types.ts';
 
 /** Maximum number of bytes kept per line; the rest is truncated. */
-export const lineLimit = 64 * 1024;
+export const maxLogLineBytes = 64 * 1024;
 
 /** Receives one complete container log line. `text` is valid only during the call. */
-export type Written = (kind: 'out' | 'err', at: Moment, text: Uint8Array, cut: number) => void;
+export type LogLineCallback = (kind: 'out' | 'err', at: LogTimestamp, text: Uint8Array, cut: number) => void;
 
-export type Assembler = {
+export type LineAssembler = {
   push(chunk: Uint8Array): void;
   /** Ends the stream. If `whole` is true the log itself is complete, so an unterminated last line is emitted too. */
   end(whole: boolean): void;
@@ -20,17 +20,17 @@ type Options = {
   readonly framed: boolean;
   /** True for Podman, which timestamps each part of a line separately and terminates a line even if its process died. */
   readonly stampsParts: boolean;
-  readonly written: Written;
+  readonly written: LogLineCallback;
   /** Current time in epoch ms, used for text that precedes the first timestamp. */
   readonly now: () => number;
 };
 
 /** The start of a line whose newline has not arrived yet. */
-type Open = {
+type PartialLine = {
   bytes: Uint8Array;
   length: number;
   cut: number;
-  at: Moment | null;
+  at: LogTimestamp | null;
   /** Number of trailing `\r` bytes so far, whether kept or truncated. */
   returns: number;
 };
@@ -40,14 +40,14 @@ type Open = {
  * 16 KiB into parts that all carry the first part's timestamp (moby daemon/logger/copier.go). A shorter part without a
  * newline is the last output of a process.
  */
-export function assembler({ framed, stampsParts, written, now }: Options): Assembler {
-  const stamp = stampReader();
-  const open = { out: opened(), err: opened() };
-  let last: Moment = { ms: now(), ns: 0 };
-  let plain: ReturnType<typeof plainReader> | null = framed ? null : plainReader(message);
-  const frames = frameReader(message);
+export function createLineAssembler({ framed, stampsParts, written, now }: Options): LineAssembler {
+  const stamp = createTimestampReader();
+  const open = { out: createPartialLine(), err: createPartialLine() };
+  let last: LogTimestamp = { ms: now(), ns: 0 };
+  let plain: ReturnType<typeof createTtyStreamReader> | null = framed ? null : createTtyStreamReader(message);
+  const frames = createFrameReader(message);
 
-  function message(...[kind, bytes, from, to, skipped]: Parameters<Message>): void {
+  function message(...[kind, bytes, from, to, skipped]: Parameters<EngineMessageCallback>): void {
     const text = stamp.read(bytes, from, to);
     if (text >= 0 && (stamp.ms !== last.ms || stamp.ns !== last.ns)) last = { ms: stamp.ms, ns: stamp.ns };
     const begun = open[kind];
@@ -74,7 +74,7 @@ export function assembler({ framed, stampsParts, written, now }: Options): Assem
     append(begun, bytes, start, to);
     begun.cut += skipped;
     // Docker sends unterminated text only when it fills a whole part or when the process has died.
-    const isLast = !stampsParts && text >= 0 && to - text < partLength;
+    const isLast = !stampsParts && text >= 0 && to - text < dockerPartBytes;
     if (skipped > 0 || isLast) close(kind);
   }
 
@@ -95,7 +95,7 @@ export function assembler({ framed, stampsParts, written, now }: Options): Assem
       const at = frames.push(chunk);
       if (at < 0) return;
       // The stream is unexpectedly not framed: fall back to plain text rather than lose it.
-      plain = plainReader(message);
+      plain = createTtyStreamReader(message);
       plain.push(frames.rest);
       plain.push(chunk.subarray(at));
     },
@@ -108,16 +108,16 @@ export function assembler({ framed, stampsParts, written, now }: Options): Assem
   };
 }
 
-function opened(): Open {
+function createPartialLine(): PartialLine {
   return { bytes: new Uint8Array(0), length: 0, cut: 0, at: null, returns: 0 };
 }
 
-/** Appends bytes to a partial line, truncating at `lineLimit`. */
-function append(line: Open, bytes: Uint8Array, begin: number, to: number): void {
-  const from = to - begin > lineLimit - line.length ? withoutOverwritten(line, bytes, begin, to) : begin;
-  const taken = Math.min(to - from, lineLimit - line.length);
+/** Appends bytes to a partial line, truncating at `maxLogLineBytes`. */
+function append(line: PartialLine, bytes: Uint8Array, begin: number, to: number): void {
+  const from = to - begin > maxLogLineBytes - line.length ? discardOverwritten(line, bytes, begin, to) : begin;
+  const taken = Math.min(to - from, maxLogLineBytes - line.length);
   if (line.length + taken > line.bytes.length) {
-    const larger = new Uint8Array(Math.min(lineLimit, Math.max(1024, 2 * (line.length + taken))));
+    const larger = new Uint8Array(Math.min(maxLogLineBytes, Math.max(1024, 2 * (line.length + taken))));
     larger.set(line.bytes.subarray(0, line.length));
     line.bytes = larger;
   }
@@ -132,7 +132,7 @@ function append(line: Open, bytes: Uint8Array, begin: number, to: number): void 
  * Makes room by discarding text that is overwritten after a `\r`, as in a progress bar, and keeps the final state that
  * a terminal would show. Returns the offset where the new text begins.
  */
-function withoutOverwritten(line: Open, bytes: Uint8Array, from: number, to: number): number {
+function discardOverwritten(line: PartialLine, bytes: Uint8Array, from: number, to: number): number {
   const text = bytes.subarray(from, withoutReturns(bytes, from, to));
   if (text.length === 0) return from;
   const last = text.lastIndexOf(13);

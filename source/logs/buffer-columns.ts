@@ -1,7 +1,7 @@
 import type { SharedLines } from './types.ts';
 
 /** Per-line metadata of the log buffer: one typed array per field, indexed by slot. */
-export type Columns = Omit<SharedLines, 'chunks'> & {
+export type LogColumns = Omit<SharedLines, 'chunks'> & {
   readonly ms: Float64Array;
   readonly ns: Int32Array;
   readonly entryMs: Float64Array;
@@ -17,10 +17,10 @@ export type Columns = Omit<SharedLines, 'chunks'> & {
 };
 
 /** Whether the line in slot `a` sorts before the line in slot `b`. There are no ties, because `seq` is unique. */
-export type Before = (a: number, b: number) => boolean;
+export type SlotComparator = (a: number, b: number) => boolean;
 
 /** Allocates the columns. Pages that are never written use no physical memory. */
-export function createColumns(slots: number): Columns {
+export function createLogColumns(slots: number): LogColumns {
   const shared = () => new Int32Array(new SharedArrayBuffer(slots * Int32Array.BYTES_PER_ELEMENT));
   return {
     ms: new Float64Array(slots),
@@ -40,7 +40,7 @@ export function createColumns(slots: number): Columns {
 }
 
 /** Orders lines by their entry's timestamp, then by source, then by arrival. */
-export function createBefore({ entryMs, entryNs, source, seq }: Columns): Before {
+export function createSlotComparator({ entryMs, entryNs, source, seq }: LogColumns): SlotComparator {
   return (a, b) => {
     const byMs = at(entryMs, a) - at(entryMs, b);
     if (byMs !== 0) return byMs < 0;

@@ -1,14 +1,14 @@
-import { at, type Before, type Columns } from './buffer-columns.ts';
-import type { Order } from './order.ts';
-import { type Level, levels } from './types.ts';
+import { at, type LogColumns, type SlotComparator } from './buffer-columns.ts';
+import type { SlotOrder } from './order.ts';
+import { type LogLevel, logLevels } from './types.ts';
 
 const unknown = 0;
 const none = 1;
-const named = 2;
+const firstLevelCode = 2;
 
 /** Log levels of the buffered lines, each computed on first use. */
 export type BufferLevels = {
-  of(slot: number): Level | null;
+  of(slot: number): LogLevel | null;
   /** Call for each evicted line, oldest first. */
   dropped(slot: number): void;
   /** Call when eviction is finished, with the oldest remaining line. */
@@ -17,10 +17,10 @@ export type BufferLevels = {
 
 /** `own` parses a slot's level from its text (valid until the next add). A continuation line inherits its entry's level. */
 export function createBufferLevels(
-  { level, continues, entryMs, entryNs, source }: Columns,
-  order: Order,
-  before: Before,
-  own: (slot: number) => Level | null,
+  { level, continues, entryMs, entryNs, source }: LogColumns,
+  order: SlotOrder,
+  before: SlotComparator,
+  parseOwnLevel: (slot: number) => LogLevel | null,
 ): BufferLevels {
   /** `last` is the last evicted line; `head` is the first line of its entry that was evicted in this round. */
   let last = -1;
@@ -32,8 +32,8 @@ export function createBufferLevels(
   const first = (slot: number) => {
     const known = at(level, slot);
     if (known !== unknown) return known;
-    const found = at(continues, slot) === 1 ? null : own(slot);
-    const code = found === null ? none : levels.indexOf(found) + named;
+    const found = at(continues, slot) === 1 ? null : parseOwnLevel(slot);
+    const code = found === null ? none : logLevels.indexOf(found) + firstLevelCode;
     level[slot] = code;
     return code;
   };
@@ -55,7 +55,7 @@ export function createBufferLevels(
   };
 
   return {
-    of: (slot) => levels[entry(slot) - named] ?? null,
+    of: (slot) => logLevels[entry(slot) - firstLevelCode] ?? null,
     dropped(slot) {
       if (last === -1 || at(continues, slot) === 0 || !sameEntry(last, slot)) head = slot;
       last = slot;

@@ -1,30 +1,40 @@
-import { at, createBefore, createColumns } from './buffer-columns.ts';
+import { at, createLogColumns, createSlotComparator } from './buffer-columns.ts';
 import { createBufferLevels } from './buffer-levels.ts';
-import { chunkBytes, createChunks } from './chunks.ts';
-import { levelOf as levelOfText } from './levels.ts';
-import { createOrder } from './order.ts';
-import { createSortRuns } from './order-runs.ts';
-import { type Bounds, type Level, type Line, type LineId, type LogBuffer, lineKinds } from './types.ts';
+import { chunkBytes, createTextChunks } from './chunks.ts';
+import { parseLogLevel as levelOfText } from './levels.ts';
+import { createSlotOrder } from './order.ts';
+import { createSlotSorter } from './order-runs.ts';
+import {
+  type LogBuffer,
+  type LogBufferBounds,
+  type LogLevel,
+  type LogLine,
+  type LogLineId,
+  lineKinds,
+} from './types.ts';
 
-export const defaultBounds: Bounds = { lines: 100_000, bytes: 64_000_000 };
+export const defaultLogBufferBounds: LogBufferBounds = { lines: 100_000, bytes: 64_000_000 };
 
 /** Pending lines are merged automatically at this size, so that a flood of old log lines stays within the bounds. */
 const batch = { lines: 8192, bytes: 8_000_000 };
 
-const nothing = new Int32Array(0);
+const noSlots = new Int32Array(0);
 
 /**
  * Creates a buffer of the newest log lines. Each line costs its text plus about 70 bytes, all outside the JavaScript
  * heap, so a flood creates no garbage. `levelOf` parses the log level from a single line.
  */
-export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | null = levelOfText): LogBuffer {
+export function createLogBuffer(
+  bounds: LogBufferBounds,
+  levelOf: (text: string) => LogLevel | null = levelOfText,
+): LogBuffer {
   const capacity = bounds.lines + batch.lines;
-  const columns = createColumns(capacity);
+  const columns = createLogColumns(capacity);
   const { ms, ns, entryMs, entryNs, source, kind, continues, cut, level, length, seq } = columns;
-  const before = createBefore(columns);
-  const chunks = createChunks(columns);
-  const order = createOrder(bounds.lines, before);
-  const sortRuns = createSortRuns(batch.lines, before);
+  const before = createSlotComparator(columns);
+  const chunks = createTextChunks(columns);
+  const order = createSlotOrder(bounds.lines, before);
+  const sortRuns = createSlotSorter(batch.lines, before);
   const levels = createBufferLevels(columns, order, before, (slot) => levelOf(chunks.text(slot)));
 
   /** Free list of slots. Slots from `untouched` on have never been used, so they cost no memory yet. */
@@ -37,8 +47,8 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
   let waitingBytes = 0;
   let arrived = 0;
   /** The seq of the last line reported by `settle`. `placed` counts the lines that were merged automatically since then. */
-  let told = 0;
-  let placed = 0;
+  let lastReportedSeq = 0;
+  let autoMergedCount = 0;
   let added = 0;
   let lost = 0;
   let keptBytes = 0;
@@ -52,14 +62,14 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     untouched = 0;
     waiting = 0;
     waitingBytes = 0;
-    told = arrived;
-    placed = 0;
+    lastReportedSeq = arrived;
+    autoMergedCount = 0;
     added = 0;
     lost = 0;
     keptBytes = 0;
     version += 1;
   };
-  const add = (line: Line) => {
+  const add = (line: LogLine) => {
     const text = line.text.length > chunkBytes ? line.text.subarray(0, chunkBytes) : line.text;
     const slot = free > 0 ? at(unused, --free) : untouched++;
     ms[slot] = line.at.ms;
@@ -78,7 +88,7 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     waiting += 1;
     waitingBytes += text.length;
     if (waiting === batch.lines || waitingBytes >= batch.bytes) {
-      placed += place().length;
+      autoMergedCount += mergePending().length;
     }
   };
 
@@ -105,7 +115,7 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     return fresh;
   };
   /** Merges the pending lines into the sort order. Returns the slots of those not evicted, valid until the next `add`. */
-  const place = (): Int32Array => {
+  const mergePending = (): Int32Array => {
     sortRuns(pending, waiting);
     const kept = pending.subarray(evict(), waiting);
     order.merge(kept);
@@ -116,11 +126,11 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     return kept;
   };
   const settle = (): Int32Array => {
-    const last = waiting > 0 ? place() : nothing;
-    const since = told;
-    told = arrived;
-    if (placed === 0) return last.length === 0 ? nothing : last.slice();
-    placed = 0;
+    const last = waiting > 0 ? mergePending() : noSlots;
+    const since = lastReportedSeq;
+    lastReportedSeq = arrived;
+    if (autoMergedCount === 0) return last.length === 0 ? noSlots : last.slice();
+    autoMergedCount = 0;
     const all = new Int32Array(order.size);
     let count = 0;
     for (let position = 0; position < order.size; position += 1) {
@@ -129,7 +139,7 @@ export function createBuffer(bounds: Bounds, levelOf: (text: string) => Level | 
     }
     return all.slice(0, count);
   };
-  const holds = (line: LineId) => line.seq > 0 && seq[line.slot] === line.seq;
+  const holds = (line: LogLineId) => line.seq > 0 && seq[line.slot] === line.seq;
 
   return {
     bounds,

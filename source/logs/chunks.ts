@@ -1,4 +1,4 @@
-import { at, type Columns } from './buffer-columns.ts';
+import { at, type LogColumns } from './buffer-columns.ts';
 
 /** Also the maximum text length. Many times the longest streamed line, so that long lines waste little of a chunk. */
 export const chunkBytes = 1024 * 1024;
@@ -7,7 +7,7 @@ export const chunkBytes = 1024 * 1024;
 const slack = 2;
 
 /** Stores line texts in shared memory chunks. A chunk is reused once all its lines have been evicted. */
-export type Chunks = {
+export type TextChunks = {
   /** All allocated chunks. The list never shrinks. */
   readonly all: readonly SharedArrayBuffer[];
   /** Copies in a slot's text, at most `chunkBytes`. The caller sets the slot's seq afterwards. */
@@ -24,7 +24,7 @@ export type Chunks = {
  * Lines are evicted by timestamp but stored in arrival order, so chunks can become fragmented. When the chunks take
  * more than 1.2 times the size of their texts, the sparse ones are compacted.
  */
-export function createChunks({ chunk, offset, length, seq }: Columns): Chunks {
+export function createTextChunks({ chunk, offset, length, seq }: LogColumns): TextChunks {
   const all: SharedArrayBuffer[] = [];
   const buffers: Buffer[] = [];
   const lines: number[] = [];
@@ -33,7 +33,7 @@ export function createChunks({ chunk, offset, length, seq }: Columns): Chunks {
   let current = -1;
   let filled = 0;
   let kept = 0;
-  let sinceGathered = 0;
+  let bytesSinceCompaction = 0;
 
   const fits = (size: number) => current !== -1 && filled + size <= chunkBytes;
   const begin = () => {
@@ -71,27 +71,28 @@ export function createChunks({ chunk, offset, length, seq }: Columns): Chunks {
     count(current, 1, size);
     forget(from, size);
   };
-  const gather = () => {
-    sinceGathered = 0;
+  const compact = () => {
+    bytesSinceCompaction = 0;
     const sparse = bytes.map((size, index) => index !== current && size < 0.8 * chunkBytes);
     for (let slot = 0; slot < seq.length; slot += 1)
       if (at(seq, slot) !== 0 && sparse[at(chunk, slot)] === true) move(slot);
   };
-  const scattered = () =>
-    (all.length - unused.length - slack) * chunkBytes > 1.2 * kept && sinceGathered > kept / 4 + slack * chunkBytes;
+  const isFragmented = () =>
+    (all.length - unused.length - slack) * chunkBytes > 1.2 * kept &&
+    bytesSinceCompaction > kept / 4 + slack * chunkBytes;
 
   return {
     all,
     put(slot, text) {
       const size = text.length;
-      if (!fits(size) && scattered()) gather();
+      if (!fits(size) && isFragmented()) compact();
       if (!fits(size)) begin();
       buffers[current]?.set(text, filled);
       chunk[slot] = current;
       offset[slot] = filled;
       length[slot] = size;
       filled += size;
-      sinceGathered += size;
+      bytesSinceCompaction += size;
       count(current, 1, size);
     },
     free: (slot) => forget(at(chunk, slot), at(length, slot)),

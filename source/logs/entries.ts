@@ -1,11 +1,11 @@
-import { levelOf } from './levels.ts';
-import type { Moment } from './types.ts';
+import { parseLogLevel } from './levels.ts';
+import type { LogTimestamp } from './types.ts';
 
 /** A line that follows the previous one by more than this many ms always starts a new entry. */
-const longestGap = 1000;
-const mostLines = 10_000;
+const maxGapMs = 1000;
+const maxEntryLines = 10_000;
 /** Number of leading bytes inspected to classify a line. */
-const looked = 160;
+const inspectedBytes = 160;
 
 const [tab, space, digit0, digit9] = [0x09, 0x20, 0x30, 0x39];
 const colon = 0x3a;
@@ -18,24 +18,24 @@ type Mode = 'any' | 'frames' | 'traced' | 'go';
  * traces, and PostgreSQL's DETAIL and similar lines. The tracker returns `at` itself for an entry's first line,
  * otherwise the timestamp of that first line. Use one tracker per stream (stdout or stderr of one container).
  */
-export function entryTracker(): (text: Uint8Array, at: Moment) => Moment {
-  const head = new Uint8Array(looked);
+export function createEntryTracker(): (text: Uint8Array, at: LogTimestamp) => LogTimestamp {
+  const head = new Uint8Array(inspectedBytes);
   let headLength = 0;
-  let entry: Moment | null = null;
+  let entry: LogTimestamp | null = null;
   let lastMs = 0;
   let lines = 0;
   let mode: Mode = 'any';
 
-  const begins = (text: Uint8Array, at: Moment): Moment => {
-    headLength = Math.min(text.length, looked);
+  const startEntry = (text: Uint8Array, at: LogTimestamp): LogTimestamp => {
+    headLength = Math.min(text.length, inspectedBytes);
     for (let index = 0; index < headLength; index += 1) head[index] = text[index] ?? 0;
     entry = at;
     lines = 1;
     mode = startsWith(text, 'Traceback (') ? 'frames' : isGoPanic(text) ? 'go' : 'any';
     return at;
   };
-  const grave = (): boolean => {
-    const level = levelOf(Buffer.from(head.buffer, 0, headLength).toString('latin1'));
+  const isWarningOrWorse = (): boolean => {
+    const level = parseLogLevel(Buffer.from(head.buffer, 0, headLength).toString('latin1'));
     return level === 'warning' || level === 'error' || level === 'fatal';
   };
   const continues = (text: Uint8Array): boolean => {
@@ -55,7 +55,7 @@ export function entryTracker(): (text: Uint8Array, at: Moment) => Moment {
       return true;
     }
     if (startsWith(text, 'Traceback (')) {
-      if (mode !== 'traced' && !grave()) return false;
+      if (mode !== 'traced' && !isWarningOrWorse()) return false;
       mode = 'frames';
       return true;
     }
@@ -63,20 +63,20 @@ export function entryTracker(): (text: Uint8Array, at: Moment) => Moment {
       return true;
     if (mode === 'go' && isGoTrace(text)) return true;
     if (startsWith(text, 'Caused by:') || startsWith(text, 'LINE ')) return true;
-    return isDetail(text) || (isThrown(text) && grave());
+    return isDetail(text) || (isThrown(text) && isWarningOrWorse());
   };
 
   return (text, at) => {
-    const near = entry !== null && Math.abs(at.ms - lastMs) <= longestGap && lines < mostLines;
+    const near = entry !== null && Math.abs(at.ms - lastMs) <= maxGapMs && lines < maxEntryLines;
     lastMs = at.ms;
-    if (entry === null || !near || !continues(text)) return begins(text, at);
+    if (entry === null || !near || !continues(text)) return startEntry(text, at);
     lines += 1;
     return entry;
   };
 }
 
-function startsWith(text: Uint8Array, word: string): boolean {
-  for (let index = 0; index < word.length; index += 1) if (text[index] !== word.charCodeAt(index)) return false;
+function startsWith(text: Uint8Array, literal: string): boolean {
+  for (let index = 0; index < literal.length; index += 1) if (text[index] !== literal.charCodeAt(index)) return false;
   return true;
 }
 
@@ -89,8 +89,8 @@ function nameEnd(text: Uint8Array): number {
   const first = text[0] ?? 0;
   if (!isLetter(first) && first !== 0x5f) return 0;
   let end = 1;
-  const most = Math.min(text.length, looked);
-  while (end < most && isNamePart(text[end] ?? 0)) end += 1;
+  const limit = Math.min(text.length, inspectedBytes);
+  while (end < limit && isNamePart(text[end] ?? 0)) end += 1;
   return end;
 }
 
@@ -107,10 +107,11 @@ function isThrown(text: Uint8Array): boolean {
   return endsWith(text, end, 'Exception') || endsWith(text, end, 'Error');
 }
 
-function endsWith(text: Uint8Array, end: number, word: string): boolean {
-  const from = end - word.length;
+function endsWith(text: Uint8Array, end: number, literal: string): boolean {
+  const from = end - literal.length;
   if (from < 0) return false;
-  for (let index = 0; index < word.length; index += 1) if (text[from + index] !== word.charCodeAt(index)) return false;
+  for (let index = 0; index < literal.length; index += 1)
+    if (text[from + index] !== literal.charCodeAt(index)) return false;
   return true;
 }
 
@@ -122,7 +123,7 @@ const isGoTrace = (text: Uint8Array): boolean =>
   startsWith(text, '[signal ') ||
   startsWith(text, 'panic: ');
 
-const details = ['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'STATEMENT', 'BACKTRACE'];
+const detailKeywords = ['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'STATEMENT', 'BACKTRACE'];
 
 /**
  * Whether the line is a PostgreSQL detail line (DETAIL, HINT, ...) of the previous message. These lines also carry the
@@ -130,12 +131,12 @@ const details = ['DETAIL', 'HINT', 'QUERY', 'CONTEXT', 'LOCATION', 'STATEMENT', 
  * https://www.postgresql.org/docs/15/runtime-config-logging.html, error_severity in elog.c.
  */
 function isDetail(text: Uint8Array): boolean {
-  const most = Math.min(text.length, looked) - 2;
-  for (let at = 4; at < most; at += 1) {
+  const limit = Math.min(text.length, inspectedBytes) - 2;
+  for (let at = 4; at < limit; at += 1) {
     if (text[at] !== colon || text[at + 1] !== space || text[at + 2] !== space) continue;
-    for (const word of details) {
-      if (!endsWith(text, at, word)) continue;
-      const before = at - word.length - 1;
+    for (const literal of detailKeywords) {
+      if (!endsWith(text, at, literal)) continue;
+      const before = at - literal.length - 1;
       return before < 0 || !isLetter(text[before] ?? 0);
     }
     return false;

@@ -2,95 +2,101 @@
  * Receives one engine message: a timestamp followed by a line or part of a line. The bytes are valid only during the
  * call. `skipped` is the number of bytes truncated from the end.
  */
-export type Message = (kind: 'out' | 'err', bytes: Uint8Array, from: number, to: number, skipped: number) => void;
+export type EngineMessageCallback = (
+  kind: 'out' | 'err',
+  bytes: Uint8Array,
+  from: number,
+  to: number,
+  skipped: number,
+) => void;
 
-export type Frames = {
+export type FrameReader = {
   /** Parses a chunk. Returns -1, or the offset where the data is not a valid frame; `push` must not be called after that. */
   push(chunk: Uint8Array): number;
   /** The bytes of an incomplete frame buffered before `push` found invalid data, so that they can be read as plain text. */
   readonly rest: Uint8Array;
 };
 
-const headLength = 8;
+const headerLength = 8;
 /** Longer frames are truncated, so that a corrupt header cannot exhaust memory. Docker's frames are at most 16 KiB. */
-const keptLength = 128 * 1024;
+const maxKeptLength = 128 * 1024;
 /** No engine sends a frame this long, so a header with a greater length is invalid. */
-const possibleLength = 16 * 1024 * 1024;
+const maxValidLength = 16 * 1024 * 1024;
 
 /**
  * Demultiplexes a framed log stream. Each frame has a header with the stream number (1 stdout, 2 stderr, 3 engine
  * errors), three zero bytes and the length, followed by the payload (docs.docker.com/reference/api/engine,
  * ContainerAttach, "Stream format"). Chunks may end anywhere. A frame within one chunk, the common case, is not copied.
  */
-export function frameReader(message: Message): Frames {
+export function createFrameReader(message: EngineMessageCallback): FrameReader {
   let carry = new Uint8Array(1024);
   /** Bytes of the incomplete frame in `carry`, including its header. */
-  let have = 0;
+  let carryLength = 0;
   /** Bytes of the incomplete frame that remain to be discarded. */
   let toSkip = 0;
   let skipped = 0;
 
   function keep(chunk: Uint8Array, from: number, to: number): void {
-    if (have + to - from > carry.length) {
-      const larger = new Uint8Array(Math.max(2 * carry.length, have + to - from));
-      larger.set(carry.subarray(0, have));
+    if (carryLength + to - from > carry.length) {
+      const larger = new Uint8Array(Math.max(2 * carry.length, carryLength + to - from));
+      larger.set(carry.subarray(0, carryLength));
       carry = larger;
     }
-    carry.set(chunk.subarray(from, to), have);
-    have += to - from;
+    carry.set(chunk.subarray(from, to), carryLength);
+    carryLength += to - from;
   }
 
   /** Continues the incomplete frame. Returns the next frame's offset, -1 if the chunk is used up, or -2 for a bad header. */
-  function goOn(chunk: Uint8Array): number {
+  function continueFrame(chunk: Uint8Array): number {
     let at = 0;
-    if (have < headLength) {
-      at = Math.min(headLength - have, chunk.length);
+    if (carryLength < headerLength) {
+      at = Math.min(headerLength - carryLength, chunk.length);
       keep(chunk, 0, at);
-      if (have < headLength) return -1;
+      if (carryLength < headerLength) return -1;
       const length = lengthAt(carry, 0);
       if (length < 0) return -2;
-      skipped = Math.max(0, length - keptLength);
+      skipped = Math.max(0, length - maxKeptLength);
       toSkip = skipped;
     }
-    const end = headLength + lengthAt(carry, 0) - skipped;
-    const taken = Math.min(end - have, chunk.length - at);
+    const end = headerLength + lengthAt(carry, 0) - skipped;
+    const taken = Math.min(end - carryLength, chunk.length - at);
     keep(chunk, at, at + taken);
     at += taken;
     const dropped = Math.min(toSkip, chunk.length - at);
     toSkip -= dropped;
     at += dropped;
-    if (have < end || toSkip > 0) return -1;
-    message(carry[0] === 1 ? 'out' : 'err', carry, headLength, end, skipped);
-    have = 0;
+    if (carryLength < end || toSkip > 0) return -1;
+    message(carry[0] === 1 ? 'out' : 'err', carry, headerLength, end, skipped);
+    carryLength = 0;
     skipped = 0;
     return at;
   }
 
   return {
     get rest() {
-      return carry.subarray(0, have);
+      return carry.subarray(0, carryLength);
     },
     push(chunk) {
       let at = 0;
-      if (have > 0) {
-        const before = have;
-        at = goOn(chunk);
+      if (carryLength > 0) {
+        const before = carryLength;
+        at = continueFrame(chunk);
         if (at === -2) {
-          have = before;
+          carryLength = before;
           return 0;
         }
         if (at < 0) return -1;
       }
       const size = chunk.length;
-      while (at + headLength <= size) {
+      while (at + headerLength <= size) {
         const length = lengthAt(chunk, at);
         if (length < 0) return at;
-        const end = at + headLength + length;
+        const end = at + headerLength + length;
         if (end > size) break;
-        message(chunk[at] === 1 ? 'out' : 'err', chunk, at + headLength, end, 0);
+        message(chunk[at] === 1 ? 'out' : 'err', chunk, at + headerLength, end, 0);
         at = end;
       }
-      if (at < size) goOn(chunk.subarray(at));
+      if (at < size) continueFrame(chunk.subarray(at));
       return -1;
     },
   };
@@ -104,5 +110,5 @@ function lengthAt(bytes: Uint8Array, at: number): number {
   const length =
     high * 0x1000000 +
     (((bytes[at + 5] as number) << 16) | ((bytes[at + 6] as number) << 8) | (bytes[at + 7] as number));
-  return length > possibleLength ? -1 : length;
+  return length > maxValidLength ? -1 : length;
 }

@@ -1,5 +1,5 @@
 import { width } from '../base/format.ts';
-import { type Piece, piecesOf } from './ansi.ts';
+import { type AnsiSpan, parseAnsiSpans } from './ansi.ts';
 
 // Negated classes without a quantifier, because a quantifier uses stack for each character of a long line.
 const notPrintable = /[^\x20-\x7e]/;
@@ -10,7 +10,7 @@ const notPlain =
 
 const controls = /[\x00-\x08\x0a-\x1f\x7f]/g;
 // C1 controls, noncharacters and lone surrogates. They are displayed like invalid UTF-8, as U+FFFD.
-const noText = /[\x80-\x9f\p{Noncharacter_Code_Point}\p{Surrogate}]/gu;
+const invalidCharacters = /[\x80-\x9f\p{Noncharacter_Code_Point}\p{Surrogate}]/gu;
 // Invisible characters that reorder, join or hide text. Terminals disagree on the width of a joined emoji but agree on
 // the width of its components, so joiners, variation selectors and skin tones are removed too.
 const invisible = /[\p{Default_Ignorable_Code_Point}\ufff9-\ufffb]|\p{Emoji_Modifier}/gu;
@@ -19,45 +19,45 @@ const flagLetters = /\p{Regional_Indicator}/gu;
 const separators = /[\u2028\u2029]/g;
 const jamo = /[\u1100-\u11ff]{2,}/g;
 // Stray Hangul jamo, Kirat Rai vowel signs and signs that span the following text: terminals disagree on their width.
-const disputed =
+const ambiguousWidth =
   /[\u1100-\u11ff\ua960-\ua97f\ud7b0-\ud7ff\u0600-\u0605\u06dd\u0890\u0891\u08e2\u{110bd}\u{110cd}\u{16d63}-\u{16d6a}]/gu;
 // Combining marks have no width, and more of them than any language needs only waste bytes.
-const piles = /([\p{Mn}\p{Me}]{4})[\p{Mn}\p{Me}]+/gu;
+const excessMarks = /([\p{Mn}\p{Me}]{4})[\p{Mn}\p{Me}]+/gu;
 // Marks without a suitable base letter. Terminals differ in whether they display the spacing ones.
-const misplaced = /(^|[^\p{L}\p{M}]|[\uac00-\ud7a3])([\p{M}\uff9e\uff9f]+)/gu;
-const standing = /[\p{Mc}\uff9e\uff9f]/gu;
+const orphanedMarks = /(^|[^\p{L}\p{M}]|[\uac00-\ud7a3])([\p{M}\uff9e\uff9f]+)/gu;
+const spacingMarks = /[\p{Mc}\uff9e\uff9f]/gu;
 
 const tabStop = 8;
 
 /**
  * Sanitizes text so that a terminal displays each character at its measured width. Controls become pictures (␀ ␍ ␛),
  * tabs expand to 8-column stops, invalid characters become �, and invisible ones are removed. `column` is the start
- * column for tab stops. Escape sequences are made visible, not removed: see `piecesOf`.
+ * column for tab stops. Escape sequences are made visible, not removed: see `parseAnsiSpans`.
  */
-export function harmless(text: string, column = 0): string {
+export function sanitizeForTerminal(text: string, column = 0): string {
   if (!notPrintable.test(text)) return text;
-  let shown = text.replace(controls, picture);
+  let shown = text.replace(controls, toControlPicture);
   if (notAscii.test(shown) && notPlain.test(shown)) {
     shown = shown
-      .replace(noText, '\ufffd')
+      .replace(invalidCharacters, '\ufffd')
       .replace(invisible, '')
       .replace(flagLetters, letter)
       .replace(separators, ' ')
       .replace(jamo, (parts) => parts.normalize('NFC'))
-      .replace(disputed, '\ufffd')
-      .replace(piles, '$1')
-      .replace(misplaced, (_, base: string, marks: string) => base + marks.replace(standing, '\ufffd'));
+      .replace(ambiguousWidth, '\ufffd')
+      .replace(excessMarks, '$1')
+      .replace(orphanedMarks, (_, base: string, marks: string) => base + marks.replace(spacingMarks, '\ufffd'));
   }
-  return shown.includes('\t') ? withoutTabs(shown, column) : shown;
+  return shown.includes('\t') ? expandTabs(shown, column) : shown;
 }
 
-function picture(control: string): string {
+function toControlPicture(control: string): string {
   return control === '\x7f' ? '␡' : String.fromCharCode(0x2400 + control.charCodeAt(0));
 }
 
 const letter = (indicator: string): string => String.fromCharCode((indicator.codePointAt(0) ?? 0) - 0x1f1e6 + 0x41);
 
-function withoutTabs(text: string, column: number): string {
+function expandTabs(text: string, column: number): string {
   const parts = text.split('\t');
   const last = parts.pop() ?? '';
   let at = column;
@@ -75,14 +75,14 @@ function withoutTabs(text: string, column: number): string {
  * Splits a line into sanitized pieces without escape sequences, ready for display. Tab stops count from the start of
  * the line. At most `most` UTF-16 code units are processed, and a trailing `\r` is dropped.
  */
-export function harmlessPieces(line: string, keepColours: boolean, most = 4096): readonly Piece[] {
+export function toSanitizedPieces(line: string, keepColours: boolean, maxLength = 4096): readonly AnsiSpan[] {
   const text = line.endsWith('\r') ? line.slice(0, -1) : line;
-  const shown: Piece[] = [];
+  const shown: AnsiSpan[] = [];
   let column = 0;
-  for (const piece of piecesOf(text, keepColours, most)) {
-    const harmlessText = harmless(piece.text, column);
-    column += width(harmlessText);
-    if (harmlessText !== '') shown.push({ text: harmlessText, sgr: piece.sgr });
+  for (const piece of parseAnsiSpans(text, keepColours, maxLength)) {
+    const sanitizedText = sanitizeForTerminal(piece.text, column);
+    column += width(sanitizedText);
+    if (sanitizedText !== '') shown.push({ text: sanitizedText, sgr: piece.sgr });
   }
   return shown;
 }

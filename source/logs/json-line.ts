@@ -1,7 +1,7 @@
-import type { Level, LineKind, Moment, Source } from './types.ts';
+import type { LineKind, LogLevel, LogSource, LogTimestamp } from './types.ts';
 
 /** A log line in the JSON Lines format of `paws-top logs --json` and of saved files. */
-export type JsonLine = {
+export type JsonLogLine = {
   /** ISO 8601 in UTC with nanoseconds. */
   readonly at: string;
   /** null for a marker, which belongs to no service. */
@@ -11,7 +11,7 @@ export type JsonLine = {
   readonly container: string | null;
   /** `note` is a line inserted by paws-top, such as a restart notice or a marker. */
   readonly stream: 'stdout' | 'stderr' | 'note';
-  readonly level: Level | null;
+  readonly level: LogLevel | null;
   readonly text: string;
   /** Number of bytes truncated from the end. Absent if the line is complete. */
   readonly cutBytes?: number;
@@ -19,18 +19,18 @@ export type JsonLine = {
 
 const streams = { out: 'stdout', err: 'stderr', note: 'note' } as const;
 
-export function jsonLine(
+export function toJsonLogLine(
   line: {
-    readonly at: Moment;
+    readonly at: LogTimestamp;
     readonly kind: LineKind;
-    readonly level: Level | null;
+    readonly level: LogLevel | null;
     readonly text: string;
     readonly cut: number;
   },
-  source: Source | null,
-): JsonLine {
+  source: LogSource | null,
+): JsonLogLine {
   return {
-    at: isoMoment(line.at),
+    at: formatIsoTimestamp(line.at),
     service: source?.service ?? null,
     ...(source?.replica === undefined ? {} : { replica: source.replica }),
     container: source?.container ?? null,
@@ -42,5 +42,5 @@ export function jsonLine(
 }
 
 /** Formats a timestamp like `2026-11-23T21:04:11.123456789Z`. */
-export const isoMoment = ({ ms, ns }: Moment): string =>
+export const formatIsoTimestamp = ({ ms, ns }: LogTimestamp): string =>
   `${new Date(ms).toISOString().slice(0, -1)}${String(ns).padStart(6, '0')}Z`;

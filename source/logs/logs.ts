@@ -1,74 +1,81 @@
 import type { Engine } from '../engine/types.ts';
-import { createBuffer, defaultBounds } from './buffer.ts';
-import { createFinder } from './finder/finder.ts';
+import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
+import { createLogFinder } from './finder/finder.ts';
 import { isBefore } from './follow/follow-bookmark.ts';
-import { createFollowing } from './follow/following.ts';
-import type { Bounds, Following, Line, Logs, Moment, Sink } from './types.ts';
+import { createStackLogFollower } from './follow/following.ts';
+import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, StackLogFollower } from './types.ts';
 
 /** Minimum interval between notifications to subscribers. */
-const noticeMs = 100;
+const notifyIntervalMs = 100;
 /** Time slice for computing log levels, and thus the longest that this can delay a key press. */
-const levelsMs = 3;
+const levelSliceMs = 3;
 
-export type LogsOptions = {
+export type LogPipelineOptions = {
   /** Connects to the engine. Called once services are selected, and again whenever the connection is lost. */
   readonly connect: () => Promise<Engine>;
   /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
-  readonly bounds?: Bounds;
+  readonly bounds?: LogBufferBounds;
   /** Returns the current time in epoch ms. */
   readonly now: () => number;
   /** Schedules `run` after `ms` and returns a function that cancels it. */
   readonly after: (ms: number, run: () => void) => () => void;
   /** Creates the source of log lines. Default: the engine's containers. */
-  readonly follow?: (sink: Sink) => Following;
+  readonly follow?: (sink: LogSink) => StackLogFollower;
 };
 
 /** Combines log streams, buffer and search. The engine connection and the search worker are created only when needed. */
-export function createLogs({ connect, project, bounds = defaultBounds, now, after, follow }: LogsOptions): Logs {
-  const buffer = createBuffer(bounds);
-  const finder = createFinder(buffer);
+export function createLogPipeline({
+  connect,
+  project,
+  bounds = defaultLogBufferBounds,
+  now,
+  after,
+  follow,
+}: LogPipelineOptions): LogPipeline {
+  const buffer = createLogBuffer(bounds);
+  const finder = createLogFinder(buffer);
   const listeners = new Set<() => void>();
   /** `pending`: there was an update since the last `settle`. `changed`: something other than the lines was updated. */
   let pending = false;
   let changed = false;
   let settledVersion = buffer.version;
-  let toldAt = Number.NEGATIVE_INFINITY;
+  let notifiedAt = Number.NEGATIVE_INFINITY;
   let cancel: (() => void) | null = null;
-  let newest: Moment = { ms: 0, ns: 0 };
+  let newest: LogTimestamp = { ms: 0, ns: 0 };
   let cancelLevels: (() => void) | null = null;
 
-  const notice = () => {
+  const notifyListeners = () => {
     cancel = null;
     if (!pending) return;
     pending = false;
-    toldAt = now();
+    notifiedAt = now();
     for (const listener of [...listeners]) listener();
   };
   // Always defers the notification, because this runs in a stream's event handler for every line.
-  const announce = () => {
+  const scheduleNotification = () => {
     pending = true;
     // Cap the delay, so that a clock that was set back does not stall notifications.
-    cancel ??= after(Math.min(noticeMs, Math.max(0, toldAt + noticeMs - now())), notice);
+    cancel ??= after(Math.min(notifyIntervalMs, Math.max(0, notifiedAt + notifyIntervalMs - now())), notifyListeners);
   };
-  const note = () => {
+  const markChanged = () => {
     changed = true;
-    announce();
+    scheduleNotification();
   };
-  const add = (line: Line) => {
+  const add = (line: LogLine) => {
     buffer.add(line);
     if (isBefore(newest, line.entry)) newest = line.entry;
-    announce();
+    scheduleNotification();
   };
-  const levelsBefore = (position: number) => {
+  const computeLevelsBefore = (position: number) => {
     cancelLevels = null;
-    const until = performance.now() + levelsMs;
+    const until = performance.now() + levelSliceMs;
     // Evictions between slices shift the positions, so some lines are visited twice, which is cheap.
     let left = Math.min(position, buffer.size);
     while (left > 0 && performance.now() < until) {
       for (let few = 100; few > 0 && left > 0; few -= 1) buffer.level(buffer.slotAt(--left));
     }
-    if (left > 0) cancelLevels = after(1, () => levelsBefore(left));
+    if (left > 0) cancelLevels = after(1, () => computeLevelsBefore(left));
   };
   const settle = () => {
     const fresh = buffer.settle();
@@ -79,8 +86,9 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
     settledVersion = buffer.version;
     return isNew;
   };
-  const following = follow?.(add) ?? createFollowing({ connect, project, sink: add, bound: bounds.lines, now, after });
-  const forget = [finder.subscribe(note), following.subscribe(note)];
+  const following =
+    follow?.(add) ?? createStackLogFollower({ connect, project, sink: add, bound: bounds.lines, now, after });
+  const unsubscribers = [finder.subscribe(markChanged), following.subscribe(markChanged)];
 
   return {
     buffer,
@@ -93,7 +101,7 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
     findLevels() {
-      if (cancelLevels === null) levelsBefore(buffer.size);
+      if (cancelLevels === null) computeLevelsBefore(buffer.size);
     },
     settle,
     subscribe(listener) {
@@ -101,7 +109,7 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
       return () => listeners.delete(listener);
     },
     close() {
-      for (const end of forget) end();
+      for (const end of unsubscribers) end();
       following.stop();
       finder.close();
       listeners.clear();
@@ -111,9 +119,9 @@ export function createLogs({ connect, project, bounds = defaultBounds, now, afte
   };
 }
 
-function momentOf(epochMs: number): Moment {
+function momentOf(epochMs: number): LogTimestamp {
   const ms = Math.floor(epochMs);
   return { ms, ns: Math.floor((epochMs - ms) * 1_000_000) };
 }
 
-const next = ({ ms, ns }: Moment): Moment => (ns < 999_999 ? { ms, ns: ns + 1 } : { ms: ms + 1, ns: 0 });
+const next = ({ ms, ns }: LogTimestamp): LogTimestamp => (ns < 999_999 ? { ms, ns: ns + 1 } : { ms: ms + 1, ns: 0 });

@@ -12,29 +12,29 @@ export type Heap<T> = {
 };
 
 /** `before` returns whether `a` sorts before `b`. */
-export function heapOf<T>(before: (a: T, b: T) => boolean): Heap<T> {
+export function createHeap<T>(before: (a: T, b: T) => boolean): Heap<T> {
   const items: T[] = [];
 
-  function rise(from: number): void {
-    let place = from;
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
-      if (!before(items[place] as T, items[parent] as T)) return;
-      swap(place, parent);
-      place = parent;
+  function siftUp(from: number): void {
+    let index = from;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      if (!before(items[index] as T, items[parent] as T)) return;
+      swap(index, parent);
+      index = parent;
     }
   }
 
-  function sink(): void {
-    let place = 0;
+  function siftDown(): void {
+    let index = 0;
     while (true) {
-      let first = place;
-      for (let child = 2 * place + 1; child <= 2 * place + 2 && child < items.length; child++) {
+      let first = index;
+      for (let child = 2 * index + 1; child <= 2 * index + 2 && child < items.length; child++) {
         if (before(items[child] as T, items[first] as T)) first = child;
       }
-      if (first === place) return;
-      swap(place, first);
-      place = first;
+      if (first === index) return;
+      swap(index, first);
+      index = first;
     }
   }
 
@@ -48,15 +48,15 @@ export function heapOf<T>(before: (a: T, b: T) => boolean): Heap<T> {
     items,
     push(item) {
       items.push(item);
-      rise(items.length - 1);
+      siftUp(items.length - 1);
     },
     pop() {
       const last = items.pop();
       if (items.length === 0 || last === undefined) return;
       items[0] = last;
-      sink();
+      siftDown();
     },
-    risen: (item) => rise(items.indexOf(item)),
-    sunk: sink,
+    risen: (item) => siftUp(items.indexOf(item)),
+    sunk: siftDown,
   };
 }

@@ -1,12 +1,12 @@
-import { heapOf } from './merge-heap.ts';
-import type { Level, Line, LineKind, Moment, Sink } from './types.ts';
+import { createHeap } from './merge-heap.ts';
+import type { LineKind, LogLevel, LogLine, LogSink, LogTimestamp } from './types.ts';
 
 /** A log line queued in the merge, with its own copy of the text. */
-export type Waiting = {
+export type QueuedLogLine = {
   readonly source: number;
   readonly kind: LineKind;
-  readonly at: Moment;
-  readonly entry: Moment;
+  readonly at: LogTimestamp;
+  readonly entry: LogTimestamp;
   readonly cut: number;
   /** The text is `chunk[start, end)`. */
   readonly chunk: Buffer;
@@ -15,22 +15,22 @@ export type Waiting = {
   /** Arrival time according to the merge's `clock`. */
   readonly came: number;
   /** Not used by the merge; the consumer may store the level here. */
-  level: Level | null;
+  level: LogLevel | null;
 };
 
 /** The input for the lines of one source. */
-export type Inlet = {
+export type LogMergeInput = {
   /** Copies the line. */
-  readonly add: Sink;
+  readonly add: LogSink;
   /** Signals that the source's history is complete and only live lines follow, so other sources stop waiting for it. */
   caughtUp(): void;
   /** Signals that the source will send no more lines. */
   end(): void;
 };
 
-export type MergeOptions = {
+export type LogMergeOptions = {
   /** Receives the next line. Return false for backpressure, and call `flow` to resume. */
-  readonly out: (line: Waiting) => boolean;
+  readonly out: (line: QueuedLogLine) => boolean;
   /**
    * The reordering window for live lines: each waits this long after arrival for earlier lines from other sources.
    * While any source is still reading history, a line instead waits until all such sources have reached it, which is
@@ -43,9 +43,9 @@ export type MergeOptions = {
   readonly clock: () => number;
 };
 
-export type Merge = {
+export type LogMerge = {
   /** Adds a source. The merge calls `pause(true)` when the source is too far ahead and `pause(false)` to resume it. */
-  open(source: number, pause: (on: boolean) => void): Inlet;
+  open(source: number, pause: (on: boolean) => void): LogMergeInput;
   /** Emits the lines that are ready. Call it after lines arrive and whenever the window may have expired. */
   flow(): void;
   /** Emits all queued lines, oldest first, until `out` signals backpressure. */
@@ -57,12 +57,12 @@ export type Merge = {
 type Queue = {
   readonly source: number;
   readonly pause: (on: boolean) => void;
-  lines: Waiting[];
+  lines: QueuedLogLine[];
   /** Index of the first line in `lines` that has not been emitted. */
   head: number;
   bytes: number;
   /** The latest entry timestamp received. */
-  high: Moment;
+  high: LogTimestamp;
   caughtUp: boolean;
   ended: boolean;
   paused: boolean;
@@ -70,24 +70,25 @@ type Queue = {
 
 /** Allowed disorder within a source: stdout and stderr are timestamped separately, and continuation lines arrive late. */
 const slackMs = 250;
-const mostLines = 8_192;
+const maxQueuedLines = 8_192;
 const chunkBytes = 64 * 1024;
-const beginning: Moment = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
+const beginning: LogTimestamp = { ms: Number.NEGATIVE_INFINITY, ns: 0 };
 
 /** Merges nearly sorted log streams by entry timestamp, then source, then arrival, using bounded memory. */
-export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: MergeOptions): Merge {
+export function createLogMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: LogMergeOptions): LogMerge {
   /** The queues of the sources that have not ended. */
   const queues: Queue[] = [];
   /** The non-empty queues; the one with the next line to emit is on top. */
-  const heap = heapOf(before);
+  const heap = createHeap(before);
   let chunk = Buffer.allocUnsafeSlow(chunkBytes);
   let used = 0;
   let waiting = 0;
 
-  const room = (): number => Math.max(64 * 1024, limit / Math.max(1, queues.length));
-  const isFull = (queue: Queue): boolean => queue.bytes >= room() || queue.lines.length - queue.head >= mostLines;
+  const bytesPerQueue = (): number => Math.max(64 * 1024, limit / Math.max(1, queues.length));
+  const isFull = (queue: Queue): boolean =>
+    queue.bytes >= bytesPerQueue() || queue.lines.length - queue.head >= maxQueuedLines;
 
-  function keep({ source, kind, at, entry, text, cut }: Line): Waiting {
+  function keep({ source, kind, at, entry, text, cut }: LogLine): QueuedLogLine {
     if (used + text.length > chunk.length) {
       chunk = Buffer.allocUnsafeSlow(Math.max(chunkBytes, text.length));
       used = 0;
@@ -98,21 +99,21 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
     return { source, kind, at, entry, cut, chunk, start, end: used, came: clock(), level: null };
   }
 
-  function add(queue: Queue, line: Line): void {
+  function add(queue: Queue, line: LogLine): void {
     const kept = keep(line);
     const { lines } = queue;
-    let place = lines.length;
+    let index = lines.length;
     lines.push(kept);
-    while (place > queue.head && compare((lines[place - 1] as Waiting).entry, kept.entry) > 0) {
-      lines[place] = lines[place - 1] as Waiting;
-      place -= 1;
+    while (index > queue.head && compareTimestamps((lines[index - 1] as QueuedLogLine).entry, kept.entry) > 0) {
+      lines[index] = lines[index - 1] as QueuedLogLine;
+      index -= 1;
     }
-    lines[place] = kept;
-    queue.bytes += kept.end - kept.start + lineBytes;
+    lines[index] = kept;
+    queue.bytes += kept.end - kept.start + lineOverheadBytes;
     waiting += 1;
-    if (compare(queue.high, kept.entry) < 0) queue.high = kept.entry;
+    if (compareTimestamps(queue.high, kept.entry) < 0) queue.high = kept.entry;
     if (lines.length - queue.head === 1) heap.push(queue);
-    else if (place === queue.head) heap.risen(queue);
+    else if (index === queue.head) heap.risen(queue);
     if (!queue.paused && !queue.ended && isFull(queue)) {
       queue.paused = true;
       queue.pause(true);
@@ -120,37 +121,37 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
   }
 
   /** The low watermark: the earliest position reached by a source still reading history. null if all have caught up. */
-  function settled(): Key | null {
-    let least: Key | null = null;
+  function lowWatermark(): Key | null {
+    let earliest: Key | null = null;
     for (const { caughtUp, paused, high, source } of queues) {
       if (caughtUp) continue;
       // A paused source sends nothing until its lines are emitted, so do not wait for more from it.
       const key = { entry: paused ? high : { ms: high.ms - slackMs, ns: high.ns }, source };
-      if (least === null || compareKeys(key, least) < 0) least = key;
+      if (earliest === null || compareKeys(key, earliest) < 0) earliest = key;
     }
-    return least;
+    return earliest;
   }
 
   /** The latest position that must be emitted, because its lines have waited out the window or their queue is full. */
   function due(before: number): Key | null {
-    let most: Key | null = null;
+    let latest: Key | null = null;
     for (const { lines, head, paused, high, source } of heap.items) {
       let next = head;
-      while (next < lines.length && (lines[next] as Waiting).came <= before) next += 1;
+      while (next < lines.length && (lines[next] as QueuedLogLine).came <= before) next += 1;
       if (next === head && !paused) continue;
-      const key = { entry: paused ? high : (lines[next - 1] as Waiting).entry, source };
-      if (most === null || compareKeys(key, most) > 0) most = key;
+      const key = { entry: paused ? high : (lines[next - 1] as QueuedLogLine).entry, source };
+      if (latest === null || compareKeys(key, latest) > 0) latest = key;
     }
-    return most;
+    return latest;
   }
 
   /** Emits the sorted lines up to `last` (null: all). Returns false if `out` signalled backpressure. */
   function release(last: Key | null): boolean {
     for (let queue = heap.items[0]; queue !== undefined; queue = heap.items[0]) {
-      const line = queue.lines[queue.head] as Waiting;
+      const line = queue.lines[queue.head] as QueuedLogLine;
       if (last !== null && compareKeys(line, last) > 0) return true;
       queue.head += 1;
-      queue.bytes -= line.end - line.start + lineBytes;
+      queue.bytes -= line.end - line.start + lineOverheadBytes;
       waiting -= 1;
       if (queue.head === queue.lines.length) {
         queue.lines = [];
@@ -171,7 +172,8 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
   /** Resumes each paused source once its queue is at most half full. */
   function resume(): void {
     for (const queue of queues) {
-      if (!queue.paused || queue.bytes * 2 > room() || (queue.lines.length - queue.head) * 2 > mostLines) continue;
+      if (!queue.paused || queue.bytes * 2 > bytesPerQueue() || (queue.lines.length - queue.head) * 2 > maxQueuedLines)
+        continue;
       queue.paused = false;
       queue.pause(false);
     }
@@ -181,7 +183,7 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
     // Emitting lines can resume a source and bring in the lines that others were waiting for.
     for (let before = -1; before !== waiting; ) {
       before = waiting;
-      const last = settled() ?? (queues.length === 0 ? null : due(clock() - windowMs));
+      const last = lowWatermark() ?? (queues.length === 0 ? null : due(clock() - windowMs));
       const wanted = (last === null && queues.length > 0) || release(last);
       resume();
       if (!wanted) return;
@@ -210,8 +212,8 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
         end() {
           queue.ended = true;
           queue.paused = false;
-          const place = queues.indexOf(queue);
-          if (place >= 0) queues.splice(place, 1);
+          const index = queues.indexOf(queue);
+          if (index >= 0) queues.splice(index, 1);
         },
       };
     },
@@ -226,20 +228,20 @@ export function createMerge({ out, windowMs, limit = 32 * 2 ** 20, clock }: Merg
   };
 }
 
-type Key = { readonly entry: Moment; readonly source: number };
+type Key = { readonly entry: LogTimestamp; readonly source: number };
 
 /** Memory overhead of a queued line, in addition to its text. */
-const lineBytes = 120;
+const lineOverheadBytes = 120;
 
-export function compare(a: Moment, b: Moment): number {
+export function compareTimestamps(a: LogTimestamp, b: LogTimestamp): number {
   return a.ms - b.ms || a.ns - b.ns;
 }
 
 function compareKeys(a: Key, b: Key): number {
-  return compare(a.entry, b.entry) || a.source - b.source;
+  return compareTimestamps(a.entry, b.entry) || a.source - b.source;
 }
 
 function before(a: Queue, b: Queue): boolean {
-  const order = compare((a.lines[a.head] as Waiting).entry, (b.lines[b.head] as Waiting).entry);
+  const order = compareTimestamps((a.lines[a.head] as QueuedLogLine).entry, (b.lines[b.head] as QueuedLogLine).entry);
   return order === 0 ? a.source < b.source : order < 0;
 }

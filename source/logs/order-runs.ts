@@ -1,13 +1,13 @@
-import { at, type Before } from './buffer-columns.ts';
+import { at, type SlotComparator } from './buffer-columns.ts';
 
 /** Sorts the first `count` slots in place. */
-export type SortRuns = (slots: Int32Array, count: number) => void;
+export type SlotSorter = (slots: Int32Array, count: number) => void;
 
 /**
  * Creates a natural merge sort. Each source's lines are mostly sorted, so sorted input costs one comparison per slot
  * and a few sources cost only a few. This beats `sort` with a comparator, which does not exploit the runs.
  */
-export function createSortRuns(capacity: number, before: Before): SortRuns {
+export function createSlotSorter(capacity: number, before: SlotComparator): SlotSorter {
   const spare = new Int32Array(capacity);
   /** The end index of each run. A run starts where the previous one ends. */
   const ends = new Int32Array(capacity);

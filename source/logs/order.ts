@@ -1,7 +1,7 @@
-import { at, type Before } from './buffer-columns.ts';
+import { at, type SlotComparator } from './buffer-columns.ts';
 
 /** The buffer's slots, sorted by the order of their lines. */
-export type Order = {
+export type SlotOrder = {
   readonly size: number;
   slotAt(position: number): number;
   /** Binary search: returns the first position for which `left` is false. It must be false for all later positions too. */
@@ -14,7 +14,7 @@ export type Order = {
 };
 
 /** Keeps the slots in a window that slides through an array of twice the capacity and moves back when it hits the end. */
-export function createOrder(capacity: number, before: Before): Order {
+export function createSlotOrder(capacity: number, before: SlotComparator): SlotOrder {
   const slots = new Int32Array(Math.max(2 * capacity, 1024));
   let start = 0;
   let end = 0;

@@ -1,5 +1,5 @@
 /** Parses the timestamp that the engine prefixes to container output. */
-export type StampReader = {
+export type TimestampReader = {
   /** Parses a timestamp at `from` into `ms` and `ns`. Returns the offset of the text after it, or -1 if there is none. */
   read(bytes: Uint8Array, from: number, to: number): number;
   ms: number;
@@ -15,28 +15,28 @@ const [zero, nine, dot, zulu, space, plus, minus] = [48, 57, 46, 90, 32, 43, 45]
  * api/types/time/timestamp.go, RFC3339NanoFixed); Podman may write the local UTC offset. The digits are parsed by hand
  * and the last second is cached, because a Date per line would cost more than all other processing.
  */
-export function stampReader(): StampReader {
-  const kept = new Uint8Array(secondLength);
+export function createTimestampReader(): TimestampReader {
+  const cachedPrefix = new Uint8Array(secondLength);
   let second = 0;
 
   /** Parses the whole-second part at `from` into the cache. Returns false if it is invalid. */
-  function takeSecond(bytes: Uint8Array, from: number): boolean {
+  function cacheSecond(bytes: Uint8Array, from: number): boolean {
     // Compare from the end, where timestamps differ first.
     let at = secondLength - 1;
-    while (at >= 0 && bytes[from + at] === kept[at]) at--;
+    while (at >= 0 && bytes[from + at] === cachedPrefix[at]) at--;
     if (at < 0) return true;
     const read = secondAt(bytes, from);
     if (Number.isNaN(read)) return false;
     second = read;
-    kept.set(bytes.subarray(from, from + secondLength));
+    cachedPrefix.set(bytes.subarray(from, from + secondLength));
     return true;
   }
 
-  const reader: StampReader = {
+  const reader: TimestampReader = {
     ms: 0,
     ns: 0,
     read(bytes, from, to) {
-      if (to - from < secondLength + 2 || !takeSecond(bytes, from)) return -1;
+      if (to - from < secondLength + 2 || !cacheSecond(bytes, from)) return -1;
       let at = from + secondLength;
       let fraction = 0;
       if (bytes[at] === dot) {

@@ -1,4 +1,4 @@
-import type { Moment } from './types.ts';
+import type { LogTimestamp } from './types.ts';
 
 const units = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
@@ -7,7 +7,7 @@ const units = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
  * `21:04` or `21:04:11` within the last 24 hours, or an ISO time (local if it has no zone). Returns null for anything
  * else.
  */
-export function parseMoment(typed: string, now: number): Moment | null {
+export function parseTimeInput(typed: string, now: number): LogTimestamp | null {
   const text = typed.trim();
   const span = /^-?(?=\d)(?:(\d+)d)?(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s)?$/.exec(text);
   if (span !== null) {
@@ -35,7 +35,7 @@ export function parseMoment(typed: string, now: number): Moment | null {
 }
 
 /** Converts the fractional digits of a second to ms and ns. */
-function fractionOf(digits = ''): Moment {
+function fractionOf(digits = ''): LogTimestamp {
   const all = digits.padEnd(9, '0');
   return { ms: Number(all.slice(0, 3)), ns: Number(all.slice(3, 9)) };
 }

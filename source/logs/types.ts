@@ -1,18 +1,18 @@
 /** Types for container logs. Times are epoch ms plus nanoseconds, because one number cannot hold that precision. */
 
 /** A Docker log timestamp: `ms` is whole epoch ms, `ns` the nanoseconds within that millisecond (0–999 999). */
-export type Moment = { readonly ms: number; readonly ns: number };
+export type LogTimestamp = { readonly ms: number; readonly ns: number };
 
-export const levels = ['debug', 'info', 'notice', 'warning', 'error', 'fatal'] as const;
+export const logLevels = ['debug', 'info', 'notice', 'warning', 'error', 'fatal'] as const;
 /** A line's severity. A line without one has the level null and is shown wherever info lines are shown. */
-export type Level = (typeof levels)[number];
+export type LogLevel = (typeof logLevels)[number];
 
 /** `out` and `err` are the container's stdout and stderr. `note` is inserted by paws-top, e.g. for a restart or a marker. */
 export const lineKinds = ['out', 'err', 'note'] as const;
 export type LineKind = (typeof lineKinds)[number];
 
 /** A source of log lines. A container that is recreated under the same name remains the same source. */
-export type Source = {
+export type LogSource = {
   /** Sequential from 0. Lines refer to their source by this index. */
   readonly index: number;
   /** The container name. */
@@ -24,16 +24,16 @@ export type Source = {
 };
 
 /** A log line as read from a stream. */
-export type Line = {
+export type LogLine = {
   /** The index of the line's source; -1 for a marker, which has no source. */
   readonly source: number;
   readonly kind: LineKind;
-  readonly at: Moment;
+  readonly at: LogTimestamp;
   /**
    * The timestamp of the first line of the multi-line entry that this line continues, so that a PostgreSQL DETAIL or a
    * stack frame stays with its message. For any other line this is the same object as `at`.
    */
-  readonly entry: Moment;
+  readonly entry: LogTimestamp;
   /** The text without its newline. It may be invalid UTF-8, and can be used only until the callback returns. */
   readonly text: Uint8Array;
   /** Number of bytes truncated from the end because the line exceeded the maximum length. */
@@ -41,29 +41,29 @@ export type Line = {
 };
 
 /** Receives log lines. It is called from a stream's 'data' event, so it must be fast and never throw. */
-export type Sink = (line: Line) => void;
+export type LogSink = (line: LogLine) => void;
 
 /** Identifies a buffered line. Slots are reused after eviction; `holds` checks whether the line is still there. */
-export type LineId = { readonly slot: number; readonly seq: number };
+export type LogLineId = { readonly slot: number; readonly seq: number };
 
-export type Bounds = { readonly lines: number; readonly bytes: number };
+export type LogBufferBounds = { readonly lines: number; readonly bytes: number };
 
 /** A ring buffer of all lines, sorted by entry timestamp, then source, then arrival. Position 0 is the oldest line. */
 export type LogBuffer = {
-  readonly bounds: Bounds;
+  readonly bounds: LogBufferBounds;
   /** Copies the line in. It has no position until `settle` is called. */
-  readonly add: Sink;
+  readonly add: LogSink;
   /** Sorts in the added lines and evicts any beyond the bounds. Returns the slots of the new lines that were kept. */
   settle(): Int32Array;
   /** Number of lines that have a position. */
   readonly size: number;
   slotAt(position: number): number;
   /** Returns the line's current position, or null if it has been evicted. */
-  positionOf(line: LineId): number | null;
+  positionOf(line: LogLineId): number | null;
   /** Returns the first position at or after a time, or `size` if there is none. */
   positionAt(ms: number): number;
-  idOf(slot: number): LineId;
-  holds(line: LineId): boolean;
+  idOf(slot: number): LogLineId;
+  holds(line: LogLineId): boolean;
   /** The line's timestamp in epoch ms. */
   ms(slot: number): number;
   /** Nanoseconds within that millisecond. */
@@ -74,7 +74,7 @@ export type LogBuffer = {
   /** Whether the line continues the multi-line entry of the previous line. */
   continues(slot: number): boolean;
   /** The log level, computed on first use. A continuation line has the level of its entry. */
-  level(slot: number): Level | null;
+  level(slot: number): LogLevel | null;
   /** A view, not a copy: valid until the next `add` or `settle`. */
   bytes(slot: number): Buffer;
   /** The text decoded as UTF-8, with U+FFFD for invalid bytes. */
@@ -105,7 +105,7 @@ export type SharedLines = {
 };
 
 /** The progress of a search. Searching never blocks: a worker thread tests the lines, newest first. */
-export type Search = {
+export type LogSearchState = {
   readonly pattern: string;
   /** Number of matching lines in the buffer, among those tested so far. */
   readonly hits: number;
@@ -117,10 +117,10 @@ export type Search = {
   readonly trouble: string | null;
 };
 
-export type Finder = {
+export type LogFinder = {
   /** Starts a new search; null ends the search. An all-lowercase pattern is case-insensitive. */
   search(pattern: string | null): void;
-  readonly state: Search | null;
+  readonly state: LogSearchState | null;
   /** Whether a buffered line is known to match. */
   matches(slot: number): boolean;
   /** Queues new lines, as returned by `LogBuffer.settle`, for the current search. */
@@ -131,18 +131,18 @@ export type Finder = {
   close(): void;
 };
 
-export type SourceState = {
-  readonly source: Source;
+export type LogSourceState = {
+  readonly source: LogSource;
   /** `waiting`: the container is stopped or does not exist. Following resumes as soon as it runs. */
   readonly state: 'reading' | 'following' | 'waiting' | 'lost';
 };
 
 /** Streams the logs of a selected set of containers into one sink; see follow.ts. */
-export type Following = {
+export type StackLogFollower = {
   /** Follows exactly these services; null follows the whole project. Reselecting one neither misses nor repeats lines. */
   choose(services: readonly string[] | null): void;
   /** All selectable sources. A source that has ever been followed keeps its index. */
-  readonly sources: readonly SourceState[];
+  readonly sources: readonly LogSourceState[];
   /** A one-line description of the current engine error, or null. */
   readonly trouble: string | null;
   subscribe(listener: () => void): () => void;
@@ -150,10 +150,10 @@ export type Following = {
 };
 
 /** The log buffer, search and streams behind the UI. They are opened on first use. */
-export type Logs = {
+export type LogPipeline = {
   readonly buffer: LogBuffer;
-  readonly finder: Finder;
-  readonly following: Following;
+  readonly finder: LogFinder;
+  readonly following: StackLogFollower;
   /** Inserts a marker line at the current time. */
   mark(text: string): void;
   /** Precomputes all log levels, a few ms at a time, so that applying a level filter does not block a frame. */

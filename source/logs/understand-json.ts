@@ -1,7 +1,7 @@
 /** Scans the top-level fields of a JSON log line without parsing nested values. */
 
 /** Receives each raw key (without quotes) and the range of its value. Return true to stop the scan. */
-type Visit = (key: string, from: number, to: number) => boolean;
+type PairVisitor = (key: string, from: number, to: number) => boolean;
 
 const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a];
 const [brace, braceEnd, bracket, bracketEnd] = [0x7b, 0x7d, 0x5b, 0x5d];
@@ -11,31 +11,31 @@ const isSpace = (code: number): boolean => code === 0x20 || code === 0x09 || cod
  * Visits the key-value pairs of a JSON object from first to last, in linear time. Returns true if the whole text is one
  * object or the visitor stopped the scan. Nested values are skipped by counting brackets, without validation.
  */
-export function eachPair(text: string, visit: Visit): boolean {
-  let at = space(text, 0);
+export function forEachJsonPair(text: string, visit: PairVisitor): boolean {
+  let at = skipWhitespace(text, 0);
   if (text.charCodeAt(at) !== brace) return false;
-  at = space(text, at + 1);
-  if (text.charCodeAt(at) === braceEnd) return space(text, at + 1) === text.length;
+  at = skipWhitespace(text, at + 1);
+  if (text.charCodeAt(at) === braceEnd) return skipWhitespace(text, at + 1) === text.length;
   for (;;) {
     if (text.charCodeAt(at) !== quote) return false;
     const keyEnd = stringEnd(text, at);
     if (keyEnd === -1) return false;
     const key = text.slice(at + 1, keyEnd - 1);
-    at = space(text, keyEnd);
+    at = skipWhitespace(text, keyEnd);
     if (text.charCodeAt(at) !== colon) return false;
-    const from = space(text, at + 1);
+    const from = skipWhitespace(text, at + 1);
     const to = valueEnd(text, from);
     if (to <= from) return false;
     if (visit(key, from, to)) return true;
-    at = space(text, to);
+    at = skipWhitespace(text, to);
     const next = text.charCodeAt(at);
-    if (next === braceEnd) return space(text, at + 1) === text.length;
+    if (next === braceEnd) return skipWhitespace(text, at + 1) === text.length;
     if (next !== comma) return false;
-    at = space(text, at + 1);
+    at = skipWhitespace(text, at + 1);
   }
 }
 
-function space(text: string, from: number): number {
+function skipWhitespace(text: string, from: number): number {
   let at = from;
   while (isSpace(text.charCodeAt(at))) at += 1;
   return at;
@@ -88,7 +88,7 @@ function nestedEnd(text: string, from: number): number {
 }
 
 /** Returns a value as text: a string is unquoted and unescaped, anything else is returned as written. */
-export function valueText(text: string, from: number, to: number): string {
+export function jsonValueText(text: string, from: number, to: number): string {
   const raw = text.slice(from, to);
   if (raw.charCodeAt(0) !== quote) return raw;
   if (!raw.includes('\\')) return raw.slice(1, -1);

@@ -1,10 +1,10 @@
-import { levelKeys, levelOf, levelOfValue } from './levels.ts';
-import type { Level } from './types.ts';
-import { eachPair, valueText } from './understand-json.ts';
+import { levelKeys, parseJsonLevelValue, parseLogLevel } from './levels.ts';
+import type { LogLevel } from './types.ts';
+import { forEachJsonPair, jsonValueText } from './understand-json.ts';
 
 /** A log line parsed for display. Its text is not yet sanitized for the terminal. */
-export type Understood = {
-  readonly level: Level | null;
+export type ParsedLogLine = {
+  readonly level: LogLevel | null;
   /** The message, without the time and level if those were recognized with certainty. '' for JSON without a message. */
   readonly message: string;
   /** The remaining fields as name-value pairs, in their original order. Nested values are JSON text. */
@@ -13,46 +13,46 @@ export type Understood = {
 };
 
 /** Longer JSON objects are treated as plain text: their fields are unreadable anyway, and parsing would delay a frame. */
-const longestObject = 16_384;
+const maxJsonLength = 16_384;
 const messageKeys = ['msg', 'message', '@message', '@m', 'event', 'text', 'log'];
-const times = new Set('time ts t timestamp @timestamp @t datetime date asctime Timestamp'.split(' '));
+const timeKeys = new Set('time ts t timestamp @timestamp @t datetime date asctime Timestamp'.split(' '));
 const looksLikeTime = /^"?(?:\d{4}-\d\d-\d\d|\d{10})/;
 /** Fields with the source code location. They are hidden; a developer can read them in the raw line. */
-const places = new Set(['caller']);
+const locationKeys = new Set(['caller']);
 /** Fields that pino and bunyan add to every line. */
-const constants = new Set(['pid', 'hostname', 'v']);
+const boilerplateKeys = new Set(['pid', 'hostname', 'v']);
 
 /** Parses a log line. It takes about 10 µs, so call it only for lines that are displayed. */
-export function understand(text: string): Understood {
-  if (text.charCodeAt(0) === 0x7b && text.length <= longestObject) {
-    const object = understandObject(text);
+export function parseLogLine(text: string): ParsedLogLine {
+  if (text.charCodeAt(0) === 0x7b && text.length <= maxJsonLength) {
+    const object = parseJsonObjectLine(text);
     if (object !== null) return object;
   }
-  return understandText(text);
+  return parsePlainTextLine(text);
 }
 
 type Pair = { readonly key: string; readonly value: string };
 
-function understandObject(text: string): Understood | null {
+function parseJsonObjectLine(text: string): ParsedLogLine | null {
   const pairs: Pair[] = [];
-  let level: Level | null = null;
+  let level: LogLevel | null = null;
   let numbered = false;
-  const whole = eachPair(text, (key, from, to) => {
+  const whole = forEachJsonPair(text, (key, from, to) => {
     if (levelKeys.has(key)) {
-      const found = levelOfValue(valueText(text, from, to));
+      const found = parseJsonLevelValue(jsonValueText(text, from, to));
       level ??= found;
       numbered ||= text.charCodeAt(from) !== 0x22;
       if (found !== null) return false;
     }
-    if (times.has(key) && looksLikeTime.test(text.slice(from, Math.min(to, from + 12)))) return false;
-    if (!places.has(key)) pairs.push({ key, value: valueText(text, from, to) });
+    if (timeKeys.has(key) && looksLikeTime.test(text.slice(from, Math.min(to, from + 12)))) return false;
+    if (!locationKeys.has(key)) pairs.push({ key, value: jsonValueText(text, from, to) });
     return false;
   });
   if (!whole) return null;
   const messageKey = messageKeys.find((name) => pairs.some(({ key }) => key === name));
   const message = pairs.find(({ key }) => key === messageKey);
   const fields = pairs
-    .filter((pair) => pair !== message && !(numbered && constants.has(pair.key)))
+    .filter((pair) => pair !== message && !(numbered && boilerplateKeys.has(pair.key)))
     .map(({ key, value }) => [key, value] as const);
   return { level, message: message?.value ?? '', fields, format: 'json' };
 }
@@ -66,9 +66,9 @@ const python = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:,\d{3})? (?:DEBUG|INFO|WARNING
 const redis = /^(\d+):([A-Z]) \d{1,2} [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d\.\d{3} [.\-*#] /;
 const redisRoles: Readonly<Record<string, string>> = { M: 'master', S: 'replica', C: 'child', X: 'sentinel' };
 
-function understandText(text: string): Understood {
-  const level = levelOf(text);
-  const kept = (message: string, fields: Understood['fields'] = []): Understood =>
+function parsePlainTextLine(text: string): ParsedLogLine {
+  const level = parseLogLevel(text);
+  const toParsedLine = (message: string, fields: ParsedLogLine['fields'] = []): ParsedLogLine =>
     message === '' ? { level, message: text, fields: [], format: 'text' } : { level, message, fields, format: 'text' };
   const own = postgres.exec(text);
   if (own !== null) {
@@ -76,14 +76,14 @@ function understandText(text: string): Understood {
     postgresLevel.lastIndex = prefix.length;
     postgresDetail.lastIndex = prefix.length;
     const session = user === undefined ? [] : ([['session', `${user}@${database}`]] as const);
-    if (postgresLevel.test(text)) return kept(text.slice(postgresLevel.lastIndex), [['pid', pid], ...session]);
-    if (postgresDetail.test(text)) return kept(text.slice(prefix.length));
-    return kept(text);
+    if (postgresLevel.test(text)) return toParsedLine(text.slice(postgresLevel.lastIndex), [['pid', pid], ...session]);
+    if (postgresDetail.test(text)) return toParsedLine(text.slice(prefix.length));
+    return toParsedLine(text);
   }
   const logging = python.exec(text);
-  if (logging !== null) return kept(text.slice(logging[0].length));
+  if (logging !== null) return toParsedLine(text.slice(logging[0].length));
   const marked = redis.exec(text);
-  if (marked === null) return kept(text);
+  if (marked === null) return toParsedLine(text);
   const role = redisRoles[marked[2] ?? ''];
-  return kept(text.slice(marked[0].length), role === undefined ? [] : [['role', role]]);
+  return toParsedLine(text.slice(marked[0].length), role === undefined ? [] : [['role', role]]);
 }

@@ -1,74 +1,74 @@
-import type { Part } from '../base/events.ts';
-import type { View } from '../monitor/types.ts';
+import type { StackComponent } from '../base/events.ts';
+import type { StackView } from '../monitor/types.ts';
 import type { Incident } from '../stack/incidents.ts';
-import { takesWrites } from '../stack/parts.ts';
+import { isWriteTarget } from '../stack/parts.ts';
 import { isWritable } from '../stack/writable.ts';
 import type { DrillReport, DrillVerdict } from '../systems/kit/drills/types.ts';
-import { systemCalled } from '../systems/systems.ts';
-import type { Family, Labels, Sample } from './exposition.ts';
-import { clustersOf, gauge } from './gauges.ts';
+import { systemByName } from '../systems/systems.ts';
+import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
+import { gauge, labelledClustersOf } from './gauges.ts';
 
 /** Fixed label values. A cause's own text contains member names and would create an unbounded number of series. */
 const faults = ['killed', 'stopped', 'failed', 'paused', 'network', 'memory'] as const;
 const causes = ['drill', 'planned', 'dependency', ...faults, 'other', 'unknown'] as const;
 const results: readonly DrillVerdict[] = ['passed', 'failed', 'inconclusive', 'not-run'];
 /** Caps the label cardinality, because users choose the names of their drill files. */
-const mostDrills = 40;
+const maxDrillNames = 40;
 
 function causeOf({ cause }: Incident): (typeof causes)[number] {
   if (cause === null) return 'unknown';
   if (cause.by?.startsWith('drill')) return 'drill';
   if (cause.by?.startsWith('action')) return 'planned';
   if (cause.system !== undefined) return 'dependency';
-  return faults.find((word) => cause.text.endsWith(` ${word}`)) ?? 'other';
+  return faults.find((fault) => cause.text.endsWith(` ${fault}`)) ?? 'other';
 }
 
-function counter(name: string, help: string) {
-  const sums = new Map<string, readonly [Labels, number]>();
+function createCounter(name: string, help: string) {
+  const sums = new Map<string, readonly [MetricLabels, number]>();
   return {
-    add(labels: Labels, amount: number): void {
+    add(labels: MetricLabels, amount: number): void {
       const key = JSON.stringify(labels);
       sums.set(key, [labels, (sums.get(key)?.[1] ?? 0) + amount]);
     },
-    family: (): Family => ({ name, type: 'counter', help, samples: [...sums.values()] }),
+    family: (): MetricFamily => ({ name, type: 'counter', help, samples: [...sums.values()] }),
   };
 }
 
-export type Counters = {
+export type MetricCounters = {
   /** Updates the counters from the current state. `at` is monotonic time in ms. */
-  see(view: Pick<View, 'report' | 'incidents'>, at: number): void;
+  see(view: Pick<StackView, 'report' | 'incidents'>, at: number): void;
   drilled(report: DrillReport): void;
-  families(): readonly Family[];
+  families(): readonly MetricFamily[];
 };
 
 /** Counts events since startup. Every series starts at 0, because Prometheus's `increase` would miss its first increment. */
-export function createCounters(): Counters {
-  const unwritable = counter('unwritable_seconds', 'For how long it took no writes.');
-  const ended = counter('incidents', 'Incidents that are over.');
-  const drills = counter('drills', 'Drills that have ended.');
-  const drillOutage = counter('drill_outage_seconds', 'The outages that drills have measured.');
+export function createMetricCounters(): MetricCounters {
+  const unwritable = createCounter('unwritable_seconds', 'For how long it took no writes.');
+  const ended = createCounter('incidents', 'Incidents that are over.');
+  const drills = createCounter('drills', 'Drills that have ended.');
+  const drillOutage = createCounter('drill_outage_seconds', 'The outages that drills have measured.');
   for (const result of results) drills.add({ result }, 0);
-  const parts = new Set<Part>();
+  const parts = new Set<StackComponent>();
   const lastRuns = new Map<string, DrillReport>();
-  let before: { readonly at: number; readonly out: readonly Labels[] } = { at: 0, out: [] };
+  let before: { readonly at: number; readonly out: readonly MetricLabels[] } = { at: 0, out: [] };
   let known: readonly Incident[] = [];
 
-  function meet(system: Part): void {
+  function initSystemSeries(system: StackComponent): void {
     if (parts.has(system)) return;
     parts.add(system);
     for (const cause of causes) ended.add({ system, cause }, 0);
-    if (systemCalled(system)?.writes !== undefined) drillOutage.add({ system }, 0);
+    if (systemByName(system)?.writes !== undefined) drillOutage.add({ system }, 0);
   }
-  meet('engine');
-  meet('containers');
+  initSystemSeries('engine');
+  initSystemSeries('containers');
 
   return {
     see({ report, incidents }, at) {
       for (const labels of before.out) unwritable.add(labels, Math.round(at - before.at) / 1_000);
-      const out: Labels[] = [];
-      for (const { labels, report: own } of clustersOf(report)) {
-        meet(labels.system);
-        if (takesWrites(labels.system)) unwritable.add(labels, 0);
+      const out: MetricLabels[] = [];
+      for (const { labels, report: own } of labelledClustersOf(report)) {
+        initSystemSeries(labels.system);
+        if (isWriteTarget(labels.system)) unwritable.add(labels, 0);
         if (isWritable(labels.system, own) === false) out.push(labels);
       }
       before = { at, out };
@@ -85,21 +85,23 @@ export function createCounters(): Counters {
       for (const { system, outageMs } of report.systems) drillOutage.add({ system }, (outageMs ?? 0) / 1_000);
       lastRuns.delete(report.drill);
       lastRuns.set(report.drill, report);
-      for (const drill of [...lastRuns.keys()].slice(0, -mostDrills)) lastRuns.delete(drill);
+      for (const drill of [...lastRuns.keys()].slice(0, -maxDrillNames)) lastRuns.delete(drill);
     },
     families() {
       const runs = [...lastRuns.values()];
       const open = [...parts].map(
-        (system): Sample => [{ system }, known.some((one) => one.system === system && one.to === null)],
+        (system): MetricSample => [{ system }, known.some((one) => one.system === system && one.to === null)],
       );
       const began = runs.map(
-        ({ drill, verdict, injectedAt, startedAt }): Sample => [
+        ({ drill, verdict, injectedAt, startedAt }): MetricSample => [
           { drill, result: verdict },
           Date.parse(injectedAt ?? startedAt) / 1_000,
         ],
       );
       const outages = runs.flatMap(({ drill, systems }) =>
-        systems.map(({ system, outageMs }): Sample => [{ drill, system }, outageMs === null ? null : outageMs / 1_000]),
+        systems.map(
+          ({ system, outageMs }): MetricSample => [{ drill, system }, outageMs === null ? null : outageMs / 1_000],
+        ),
       );
       return [
         ...[unwritable, ended, drills, drillOutage].map(({ family }) => family()),

@@ -1,21 +1,21 @@
-import { ranks } from '../base/levels.ts';
-import type { System as Name } from '../base/topology.ts';
-import type { View } from '../monitor/types.ts';
+import { levelRanks } from '../base/levels.ts';
+import type { SystemName as Name } from '../base/topology.ts';
+import type { StackView } from '../monitor/types.ts';
 import { clustersIn } from '../stack/clusters.ts';
 import type { Report, RowReading } from '../stack/report.ts';
 import { isWritable } from '../stack/writable.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Shape, System } from '../systems/system.ts';
+import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { Family, Sample } from './exposition.ts';
+import type { MetricFamily, MetricSample } from './exposition.ts';
 
 type Cluster = {
   readonly labels: { readonly system: Name; readonly cluster: string };
   readonly kind: System;
-  readonly report: Shape['report'];
+  readonly report: SystemTypes['report'];
 };
 
-export const clustersOf = (whole: Report): readonly Cluster[] =>
+export const labelledClustersOf = (whole: Report): readonly Cluster[] =>
   systemNames.flatMap((system) =>
     clustersIn(whole, system).map(({ name, report }) => ({
       labels: { system, cluster: name },
@@ -24,26 +24,27 @@ export const clustersOf = (whole: Report): readonly Cluster[] =>
     })),
   );
 
-export const gauge = (name: string, help: string, samples: readonly Sample[]): Family => ({
+export const gauge = (name: string, help: string, samples: readonly MetricSample[]): MetricFamily => ({
   name,
   type: 'gauge',
   help,
   samples,
 });
 
-const scale = Object.entries(ranks)
+const verdictLegend = Object.entries(levelRanks)
   .map(([level, rank]) => `${rank} ${level}`)
   .join(', ');
 
 /** Returns the gauges that describe the current state of the stack. */
-export function gaugesOf({ report: whole, snapshot }: Pick<View, 'report' | 'snapshot'>): readonly Family[] {
-  const clusters = clustersOf(whole);
-  const perCluster = (read: (cluster: Cluster) => Sample[1]) => clusters.map((one): Sample => [one.labels, read(one)]);
-  const perMember = (read: (row: RowReading, cluster: Cluster) => Sample[1]) =>
+export function gaugesOf({ report: whole, snapshot }: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
+  const clusters = labelledClustersOf(whole);
+  const perCluster = (read: (cluster: Cluster) => MetricSample[1]) =>
+    clusters.map((one): MetricSample => [one.labels, read(one)]);
+  const perMember = (read: (row: RowReading, cluster: Cluster) => MetricSample[1]) =>
     clusters.flatMap((one) =>
-      one.report.members.map((row): Sample => [{ ...one.labels, member: row.name }, read(row, one)]),
+      one.report.members.map((row): MetricSample => [{ ...one.labels, member: row.name }, read(row, one)]),
     );
-  const figure = (name: string) =>
+  const memberMetric = (name: string) =>
     perMember((row, { kind }) => kind.figures.find(({ field }) => field === name)?.read(row) ?? null);
   const tolerance = perCluster(({ kind, report }) =>
     report.verdict === 'unknown' ? null : (kind.canLose?.(report) ?? null),
@@ -54,7 +55,7 @@ export function gaugesOf({ report: whole, snapshot }: Pick<View, 'report' | 'sna
   const leads = perMember(({ name }, { kind, report }) =>
     kind.leader === undefined ? null : kind.leader(report) === name,
   );
-  const verdicts = perCluster(({ report }) => ranks[report.verdict]);
+  const verdicts = perCluster(({ report }) => levelRanks[report.verdict]);
   const stranded = perCluster(({ kind, labels, report }) => {
     const own = (snapshot.stranded ?? []).filter(
       ({ system, leader }) => system === labels.system && leader === kind.leader?.(report),
@@ -63,15 +64,17 @@ export function gaugesOf({ report: whole, snapshot }: Pick<View, 'report' | 'sna
   });
   return [
     gauge('stack_info', 'The stack that is watched.', [[{ stack: whole.stack, profile: whole.profile ?? '' }, 1]]),
-    gauge('stack_verdict', `The verdict on the whole stack: ${scale}.`, [[{}, ranks[whole.verdict.level]]]),
-    gauge('verdict', `The verdict on a cluster: ${scale}.`, verdicts),
+    gauge('stack_verdict', `The verdict on the whole stack: ${verdictLegend}.`, [
+      [{}, levelRanks[whole.verdict.level]],
+    ]),
+    gauge('verdict', `The verdict on a cluster: ${verdictLegend}.`, verdicts),
     gauge('tolerance_members', 'How many members, any, it may lose at once.', tolerance),
     gauge('writable', 'Whether it takes writes.', writable),
     gauge('members', 'How many members it should have.', members),
     gauge('stranded_clients', 'Clients that hold on to a former leader.', stranded),
     gauge('member_up', 'Whether the member answers.', up),
     gauge('member_leader', 'Whether the member leads.', leads),
-    gauge('member_lag_bytes', 'How far a replica is behind its leader.', figure('lagBytes')),
-    gauge('member_lag_entries', 'How many Raft entries it is behind the furthest member.', figure('lag')),
+    gauge('member_lag_bytes', 'How far a replica is behind its leader.', memberMetric('lagBytes')),
+    gauge('member_lag_entries', 'How many Raft entries it is behind the furthest member.', memberMetric('lag')),
   ];
 }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { StackError } from '../base/errors.ts';
-import { contentTypes, exposition, type Family } from './exposition.ts';
+import { formatMetrics, type MetricFamily, metricsContentTypes } from './exposition.ts';
 
 /**
  * Serves `GET /metrics` from cached state; a scrape never queries a member. `read` returns null before the first poll.
@@ -10,19 +10,19 @@ import { contentTypes, exposition, type Family } from './exposition.ts';
  */
 export async function serveMetrics(
   listen: string,
-  read: () => readonly Family[] | null,
+  read: () => readonly MetricFamily[] | null,
 ): Promise<{ readonly url: string; close(): void }> {
   const [, host = '127.0.0.1', port] = /^(?:([\w.-]+|\[[\da-f:.]+\]):)?(\d+)$/i.exec(listen) ?? [];
   if (!(Number(port) < 65_536))
     throw new StackError('usage', '--listen takes HOST:PORT, as 0.0.0.0:9464, a port, or none');
   const server = createServer(({ url = '', headers }, response) => {
-    const answer = (status: number, text: string, type = 'text/plain'): void =>
+    const respond = (status: number, text: string, type = 'text/plain'): void =>
       void response.writeHead(status, { 'content-type': type }).end(text);
-    if (url.split('?')[0] !== '/metrics') return answer(404, 'paws-top has its metrics at /metrics\n');
+    if (url.split('?')[0] !== '/metrics') return respond(404, 'paws-top has its metrics at /metrics\n');
     const families = read();
-    if (families === null) return answer(503, 'the members have not been asked yet\n');
+    if (families === null) return respond(503, 'the members have not been asked yet\n');
     const format = headers.accept?.includes('application/openmetrics-text') ? 'openMetrics' : 'prometheus';
-    answer(200, exposition(families, format), contentTypes[format]);
+    respond(200, formatMetrics(families, format), metricsContentTypes[format]);
   });
   await once(server.listen(Number(port), host.replace(/[[\]]/g, '')), 'listening').catch((cause: unknown) => {
     throw new StackError('precondition', `can't listen on ${listen}; --listen takes another address, or none`, {

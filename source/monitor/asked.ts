@@ -1,10 +1,10 @@
 import type { Reading } from '../base/reading.ts';
-import type { System as Name } from '../base/topology.ts';
+import type { SystemName as Name } from '../base/topology.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import { questionsOf } from '../systems/by-system.ts';
+import { probeKeysOf } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { Asked } from './event-log.ts';
+import type { RequestTimeLookup } from './event-log.ts';
 
 /** An inspect result may predate the latest engine event, but the container is inspected again within this time. */
 const settleMs = 2_000;
@@ -13,26 +13,26 @@ const settleMs = 2_000;
  * Returns, per source, when the oldest response behind its state was requested, in epoch ms. Pushed data counts as
  * current. Engine events override inspected container state, unless none came recently or the stream was lost.
  */
-export function askedOf(snapshot: Snapshot): Asked {
+export function requestTimesOf(snapshot: Snapshot): RequestTimeLookup {
   const oldest = (readings: readonly Reading<unknown>[]): number =>
     Math.min(
       snapshot.at,
       ...readings.flatMap(({ status, at, tookMs }) => (status === 'ok' && at !== null ? [at - (tookMs ?? 0)] : [])),
     );
   const { engine } = snapshot;
-  const told = engine.state === 'connected' && snapshot.at - engine.since > settleMs;
+  const isStreamSettled = engine.state === 'connected' && snapshot.at - engine.since > settleMs;
   return (source) => {
-    if (source === 'docker') return told ? snapshot.at - settleMs : Number.POSITIVE_INFINITY;
+    if (source === 'docker') return isStreamSettled ? snapshot.at - settleMs : Number.POSITIVE_INFINITY;
     if (source === 'paws-top') return Number.POSITIVE_INFINITY;
     const { belated }: System = systems[source];
     return oldest([source, belated?.of ?? source].flatMap((name) => readingsOf(snapshot, name))) - (belated?.ms ?? 0);
   };
 }
 
-type Answers = Readonly<Record<string, Reading<unknown> | undefined>>;
+type ReadingsByKey = Readonly<Record<string, Reading<unknown> | undefined>>;
 
 /** Returns the readings of all queries to all members of a system. */
 const readingsOf = (snapshot: Snapshot, system: Name): readonly Reading<unknown>[] =>
   (snapshot[system] ?? []).flatMap((member) =>
-    questionsOf(system).flatMap(({ key }) => (member as unknown as Answers)[key] ?? []),
+    probeKeysOf(system).flatMap(({ key }) => (member as unknown as ReadingsByKey)[key] ?? []),
   );

@@ -1,32 +1,35 @@
-import type { StackEvent, Told } from '../base/events.ts';
+import type { EventInput, StackEvent } from '../base/events.ts';
 import type { Container } from '../base/topology.ts';
 import type { EngineEvent } from '../engine/types.ts';
 import { announcedBy } from '../stack/announced.ts';
-import { labelOf } from '../stack/container-rules.ts';
+import { containerLabelOf } from '../stack/container-rules.ts';
 import type { createEngineTimes } from './engine-times.ts';
 
 /**
  * Returns the paws-top drill or action that caused a change (e.g. `drill patroni-leader-kill`), or null if unknown.
  * `container` is null for a request made to a system rather than a container. `at` is the time in epoch ms.
  */
-export type WhoDid = (container: { readonly id: string; readonly action: string } | null, at: number) => string | null;
+export type InitiatorLookup = (
+  container: { readonly id: string; readonly action: string } | null,
+  at: number,
+) => string | null;
 
-type Known = {
-  readonly whoDid: WhoDid;
+type AttributionDependencies = {
+  readonly whoDid: InitiatorLookup;
   readonly times: ReturnType<typeof createEngineTimes>;
   readonly containers: () => ReadonlyMap<string, Container>;
   readonly log: () => readonly StackEvent[];
 };
 
 /** Adds the time and the initiator to events, where neither the observed state nor the system itself provides them. */
-export function createAttribution({ whoDid, times, containers, log }: Known) {
+export function createAttribution({ whoDid, times, containers, log }: AttributionDependencies) {
   return {
     /** Gives a container event the engine's more accurate timestamp, and its initiator if known. */
-    dated(event: Told, events: readonly EngineEvent[]): Told {
+    dated(event: EventInput, events: readonly EngineEvent[]): EventInput {
       if (event.source !== 'docker') return event;
       const found = events.findLast(({ name }) => {
         const container = containers().get(name);
-        return container !== undefined && labelOf(container) === event.subject;
+        return container !== undefined && containerLabelOf(container) === event.subject;
       });
       if (found === undefined) return event;
       const at = times.began(found);
@@ -34,7 +37,7 @@ export function createAttribution({ whoDid, times, containers, log }: Known) {
       return { ...event, at, by: by ?? (event.mark === 'cause' ? announcedBy(log(), event.subject, at) : null) };
     },
     /** Adds the initiator to an event about a request to a system, since the system does not report it. */
-    asked(event: Told): Told {
+    asked(event: EventInput): EventInput {
       if (event.mark !== 'cause' || (event.by ?? null) !== null) return event;
       return { ...event, by: whoDid(null, event.at) };
     },

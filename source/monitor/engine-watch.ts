@@ -1,7 +1,7 @@
 import { toProblem } from '../base/errors.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../engine/types.ts';
 import type { EngineView } from '../stack/snapshot.ts';
-import { endBy, told } from './told.ts';
+import { applyContainerEvent, sigkillToDieEvent } from './told.ts';
 
 /** The engine's containers, kept up to date from its event stream. */
 export type EngineWatch = {
@@ -38,14 +38,14 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
   const firstDone = Promise.withResolvers<void>();
   const known = new Map<string, ContainerDetails>();
   /** A ticket for the latest unanswered inspect request of each container. */
-  const newest = new Map<string, symbol>();
+  const pendingInspections = new Map<string, symbol>();
   /** Containers that were killed but have no exit event yet. Inspecting them now would report them as running. */
   const dying = new Set<string>();
   let engine: Engine | null = null;
   let details: readonly ContainerDetails[] = [];
   let view: EngineView = { state: 'reconnecting', version: null, since: now(), problem: null };
   let failures = 0;
-  let doubted = () => {};
+  let pingNow = () => {};
 
   function publish(events: readonly EngineEvent[]): void {
     if (stopping.signal.aborted) return;
@@ -76,7 +76,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
    * container that changes during the listing may be stale in it and is inspected again.
    */
   async function session(current: Engine): Promise<void> {
-    newest.clear();
+    pendingInspections.clear();
     dying.clear();
     const ended = new AbortController();
     const signal = AbortSignal.any([stopping.signal, ended.signal]);
@@ -86,7 +86,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     skew.catch(() => {}); // reported where it is awaited below
     const lost = Promise.withResolvers<never>();
     lost.promise.catch(() => {}); // reported by the race below
-    doubted = oneAtATime(() => current.ping().catch(lost.reject));
+    pingNow = oneAtATime(() => current.ping().catch(lost.reject));
     let openings = 0;
     const open = (): void => (openings++ === 0 ? opened.resolve() : void catchUp(current).catch(lost.reject));
     const stream = (async () => {
@@ -108,7 +108,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       void resync();
       await Promise.race([stream, lost.promise, heartbeat(current, signal)]);
     } finally {
-      doubted = () => {};
+      pingNow = () => {};
       ended.abort();
       stream.catch(() => {}); // the race above has already reported the error
     }
@@ -129,14 +129,14 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       const [events, ids] = [pending, [...touched]];
       pending = [];
       touched = new Set();
-      const fresh = () => !signal.aborted && view.state === 'connected';
-      if (events.filter(takeAtItsWord).length > 0 && fresh()) publish(events);
+      const isCurrent = () => !signal.aborted && view.state === 'connected';
+      if (events.filter(applyEventOptimistically).length > 0 && isCurrent()) publish(events);
       if (ids.length === 0) return;
       await Promise.all(ids.map((id) => reinspect(current, id)));
-      if (fresh()) publish(events);
+      if (isCurrent()) publish(events);
     }
     return (event) => {
-      const end = endBy(event);
+      const end = sigkillToDieEvent(event);
       heard(end ?? event);
       if (end === null) touched.add(event.containerId);
       else touched.delete(event.containerId);
@@ -146,9 +146,9 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     };
   }
 
-  function takeAtItsWord(event: EngineEvent): boolean {
+  function applyEventOptimistically(event: EngineEvent): boolean {
     const before = known.get(event.containerId);
-    const after = before === undefined ? null : told(before, event);
+    const after = before === undefined ? null : applyContainerEvent(before, event);
     if (after !== null) known.set(event.containerId, after);
     ticketFor(event.containerId);
     return after !== null;
@@ -160,10 +160,10 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
     const ticket = ticketFor(id);
     try {
       const found = await current.inspect(id);
-      if (newest.get(id) !== ticket) return;
+      if (pendingInspections.get(id) !== ticket) return;
       if (found === null) known.delete(id);
       else known.set(id, found);
-      if (view.state === 'connected') newest.delete(id); // else a pending listing will overwrite it
+      if (view.state === 'connected') pendingInspections.delete(id); // else a pending listing will overwrite it
     } catch {
       // The engine is busy or shutting down. In the latter case the stream ends and a full resync follows.
     }
@@ -171,14 +171,14 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
 
   function ticketFor(id: string): symbol {
     const ticket = Symbol(id);
-    newest.set(id, ticket);
+    pendingInspections.set(id, ticket);
     return ticket;
   }
 
   async function resync(): Promise<void> {
-    if (engine === null || view.state !== 'connected' || newest.size === 0) return;
+    if (engine === null || view.state !== 'connected' || pendingInspections.size === 0) return;
     const current = engine;
-    await Promise.all([...newest.keys()].map((id) => reinspect(current, id)));
+    await Promise.all([...pendingInspections.keys()].map((id) => reinspect(current, id)));
     publish([]);
   }
 
@@ -187,7 +187,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       await pause(heartbeatMs, signal);
       if (signal.aborted) break;
       await current.ping();
-      for (const [id, details] of known) if (mayChangeInSilence(details)) ticketFor(id);
+      for (const [id, details] of known) if (mayChangeWithoutEvent(details)) ticketFor(id);
       await resync();
       dying.clear(); // a container that survived is inspected as running next time
       publish([]); // retries files in containers that were unreadable or not written yet
@@ -207,7 +207,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
       return details;
     },
     resync,
-    doubt: () => doubted(),
+    doubt: () => pingNow(),
     first: firstDone.promise,
     stop() {
       stopping.abort();
@@ -220,16 +220,16 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
  * Docker emits no event when it gives up on a restart (moby daemon/monitor.go: SetStopped), nor when health checks fail
  * after a pause, because the container was already unhealthy while paused.
  */
-const mayChangeInSilence = ({ partial, container: { state, health } }: ContainerDetails): boolean =>
+const mayChangeWithoutEvent = ({ partial, container: { state, health } }: ContainerDetails): boolean =>
   partial === true || state === 'restarting' || state === 'removing' || (state === 'running' && health === 'starting');
 
 function oneAtATime(work: () => Promise<void>): () => void {
-  let runs = false;
+  let isRunning = false;
   return () => {
-    if (runs) return;
-    runs = true;
+    if (isRunning) return;
+    isRunning = true;
     void work().finally(() => {
-      runs = false;
+      isRunning = false;
     });
   };
 }

@@ -1,10 +1,10 @@
-import type { Fact, StackEvent, Told } from '../base/events.ts';
-import { type Incident, incidentsAfter } from '../stack/incidents.ts';
-import { recalled } from './recall.ts';
-import { unheard } from './unheard.ts';
+import type { EventInput, Fact, StackEvent } from '../base/events.ts';
+import { type Incident, updateIncidents } from '../stack/incidents.ts';
+import { toHistoricalEvents } from './recall.ts';
+import { dedupeLateEvents } from './unheard.ts';
 
 /** Returns when the latest state of a source was requested, in epoch ms. */
-export type Asked = (source: StackEvent['source']) => number;
+export type RequestTimeLookup = (source: StackEvent['source']) => number;
 
 /** A bounded event log. The arrays are replaced on every change, so they can be compared by identity. */
 export type EventLog = {
@@ -14,15 +14,15 @@ export type EventLog = {
    * @param now when the events were observed, in epoch ms
    * @param asked for events derived from polling, when the responses were requested; omit it for pushed events
    */
-  add(events: readonly Told[], now: number, asked?: Asked): void;
+  add(events: readonly EventInput[], now: number, requestedAt?: RequestTimeLookup): void;
   /**
    * Prepends historical events from before monitoring began, with negative IDs, skipping any already logged. It takes
    * effect only once. `incidentsAmong` returns the recorded incidents that belong to those events.
    */
-  recall(events: readonly Told[], now: number, incidentsAmong?: IncidentsAmong): void;
+  recall(events: readonly EventInput[], now: number, incidentsAmong?: PastIncidentLookup): void;
 };
 
-export type IncidentsAmong = (events: readonly StackEvent[]) => readonly Incident[];
+export type PastIncidentLookup = (events: readonly StackEvent[]) => readonly Incident[];
 
 export function createEventLog(limit = 2_000): EventLog {
   let events: readonly StackEvent[] = [];
@@ -31,37 +31,41 @@ export function createEventLog(limit = 2_000): EventLog {
   /** The last logged value per topic, and its arrival time if it was pushed. */
   const known = new Map<string, { readonly value: string | null; readonly pushedAt: number }>();
   /** Deferred events per topic, from responses older than the last push. They are logged once newer responses agree. */
-  const held = new Map<string, Told>();
+  const deferred = new Map<string, EventInput>();
 
-  function learn({ topic, value }: Fact, pushedAt: number): void {
+  function recordFact({ topic, value }: Fact, pushedAt: number): void {
     known.set(topic, { value, pushedAt });
   }
 
   /** Whether a polled event may predate the last pushed value. A clock that was set back makes no event stale. */
-  function isOlder({ fact, source }: Told, now: number, asked: Asked): boolean {
+  function isStale({ fact, source }: EventInput, now: number, requestedAt: RequestTimeLookup): boolean {
     const pushedAt = fact == null ? Number.NEGATIVE_INFINITY : (known.get(fact.topic)?.pushedAt ?? 0);
-    return pushedAt <= now && asked(source) < pushedAt;
+    return pushedAt <= now && requestedAt(source) < pushedAt;
   }
 
   /** Removes and returns the deferred events that are now confirmed. A new event on the same topic replaces a deferred one. */
-  function ripe(told: readonly Told[], now: number, asked: Asked): readonly Told[] {
-    for (const { fact } of told) if (fact != null) held.delete(fact.topic);
-    const due = [...held.values()].filter((event) => !isOlder(event, now, asked));
-    for (const { fact } of due) if (fact != null) held.delete(fact.topic);
+  function takeConfirmed(
+    incoming: readonly EventInput[],
+    now: number,
+    requestedAt: RequestTimeLookup,
+  ): readonly EventInput[] {
+    for (const { fact } of incoming) if (fact != null) deferred.delete(fact.topic);
+    const due = [...deferred.values()].filter((event) => !isStale(event, now, requestedAt));
+    for (const { fact } of due) if (fact != null) deferred.delete(fact.topic);
     return due;
   }
 
   /** Whether the event has not been logged yet. Records its facts, or defers it if it may be stale. */
-  function isNews(event: Told, now: number, asked: Asked | undefined): boolean {
+  function isNewEvent(event: EventInput, now: number, requestedAt: RequestTimeLookup | undefined): boolean {
     const { fact, implies = [], again = false } = event;
     const same = fact != null && known.get(fact.topic)?.value === fact.value;
-    if (fact != null && asked !== undefined && isOlder(event, now, asked)) {
-      if (!same) held.set(fact.topic, event);
+    if (fact != null && requestedAt !== undefined && isStale(event, now, requestedAt)) {
+      if (!same) deferred.set(fact.topic, event);
       return false;
     }
     if (same && !again) return false;
-    const pushedAt = asked === undefined ? now : Number.NEGATIVE_INFINITY;
-    for (const one of fact == null ? implies : [fact, ...implies]) learn(one, pushedAt);
+    const pushedAt = requestedAt === undefined ? now : Number.NEGATIVE_INFINITY;
+    for (const one of fact == null ? implies : [fact, ...implies]) recordFact(one, pushedAt);
     return true;
   }
 
@@ -72,23 +76,23 @@ export function createEventLog(limit = 2_000): EventLog {
     get incidents() {
       return incidents;
     },
-    recall(told, now, incidentsAmong = () => []) {
+    recall(incoming, now, incidentsAmong = () => []) {
       if ((events[0]?.id ?? 1) < 0) return;
-      const before = recalled(told, events, { now, room: limit - events.length });
+      const before = toHistoricalEvents(incoming, events, { now, room: limit - events.length });
       events = [...before, ...events];
       incidents = [...incidentsAmong(before), ...incidents];
     },
-    add(told, now, asked) {
-      const due = asked === undefined ? [] : ripe(told, now, asked);
+    add(incoming, now, requestedAt) {
+      const due = requestedAt === undefined ? [] : takeConfirmed(incoming, now, requestedAt);
       const added: StackEvent[] = [];
-      for (const { past, event } of unheard([...due, ...told], events)) {
-        if (!past && !isNews(event, now, asked)) continue;
+      for (const { past, event } of dedupeLateEvents([...due, ...incoming], events)) {
+        if (!past && !isNewEvent(event, now, requestedAt)) continue;
         const { implies: _, again: __, lateSince: ___, ...rest } = event;
         added.push({ by: null, fact: null, seenAt: now, ...rest, id: nextId++ });
       }
       if (added.length === 0) return;
       events = [...events, ...added].slice(-limit);
-      for (const event of added) incidents = incidentsAfter(incidents, event, events);
+      for (const event of added) incidents = updateIncidents(incidents, event, events);
     },
   };
 }

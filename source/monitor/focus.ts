@@ -1,26 +1,26 @@
 import { list } from '../base/format.ts';
 import type { Discovered } from '../engine/types.ts';
 import { report as assess } from '../stack/assess.ts';
-import { onlyCluster } from '../stack/clusters.ts';
+import { narrowSnapshotToCluster } from '../stack/clusters.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import { bySystem } from '../systems/by-system.ts';
-import type { Members } from '../systems/systems.ts';
+import type { MembersBySystem } from '../systems/systems.ts';
 
 /** Restricts a snapshot to one cluster. An unknown name yields a usage problem that lists the existing clusters. */
-export function focusOn(cluster: string | null | undefined, taken: Snapshot): Snapshot {
+export function focusOnCluster(cluster: string | null | undefined, taken: Snapshot): Snapshot {
   if (cluster == null || taken.stack === '') return taken;
-  const only = onlyCluster(taken, cluster);
+  const only = narrowSnapshotToCluster(taken, cluster);
   if (only !== null) return only;
   const { clusters = [] } = assess(taken);
   const names = [...new Set(clusters.map(({ name }) => name))];
   const others = names.length === 0 ? 'there are not several' : `there are ${list(names)}`;
   const message = `no cluster is called ${cluster}: ${others}`;
   const problem = { kind: 'usage', message, cause: null, tookMs: null } as const;
-  return { ...taken, engine: { ...taken.engine, problem }, containers: [], ...bySystem<Members>(() => null) };
+  return { ...taken, engine: { ...taken.engine, problem }, containers: [], ...bySystem<MembersBySystem>(() => null) };
 }
 
 /** Event subscriptions and writes handle one cluster per system. Of several, this keeps only the selected one, or none. */
-export const ofOneCluster = (found: Discovered, cluster: string | null | undefined): Discovered => ({
+export const restrictAccessToCluster = (found: Discovered, cluster: string | null | undefined): Discovered => ({
   ...found,
   access: found.access.filter(({ member }) => member.cluster === undefined || member.cluster === cluster),
 });

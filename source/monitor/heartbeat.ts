@@ -1,24 +1,28 @@
-import type { Told } from '../base/events.ts';
+import type { EventInput } from '../base/events.ts';
 import type { Member } from '../base/topology.ts';
 import type { Discovered } from '../engine/types.ts';
 import type { openHeartbeat } from '../heartbeat/heartbeat.ts';
-import type { prove } from '../heartbeat/proof.ts';
+import type { sendTestWrite } from '../heartbeat/proof.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { CutOff } from './members/cut-off.ts';
+import type { TunnelProblemCheck } from './members/cut-off.ts';
 
 export type HeartbeatOptions = {
-  /** Loads the heartbeat writer once there is a member to write to. null: write only when `prove` is called. */
+  /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrite` is called. */
   readonly open: (() => Promise<typeof openHeartbeat>) | null;
-  readonly openProof: () => Promise<typeof prove>;
+  readonly openProof: () => Promise<typeof sendTestWrite>;
   /** If true, write to any stack; otherwise only to the shipped stack. */
   readonly everywhere: boolean;
 };
 
 /** Keeps the heartbeat writer pointed at the current members. */
-export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: Told) => void, cutOff: CutOff) {
+export function createHeartbeat(
+  options: HeartbeatOptions | null,
+  tell: (result: EventInput) => void,
+  cutOff: TunnelProblemCheck,
+) {
   type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
@@ -28,7 +32,7 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
   let proofs: Snapshot['heartbeat'] = {};
 
   async function open(load: NonNullable<HeartbeatOptions['open']>): Promise<Heartbeat> {
-    const heartbeat = await (await load())((told) => !closed && tell(told));
+    const heartbeat = await (await load())((result) => !closed && tell(result));
     opened = heartbeat;
     heartbeat.follow(written);
     return heartbeat;
@@ -43,13 +47,13 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
     beatIn(report: Report): void {
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
-      const ways = access.filter((way) => isIn(way.member) && cutOff(way) === null);
-      if (ways.length === written.length && ways.every((way, index) => way === written[index])) return;
+      const targets = access.filter((target) => isIn(target.member) && cutOff(target) === null);
+      if (targets.length === written.length && targets.every((target, index) => target === written[index])) return;
       // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
       if (written.some(cutOff)) opened?.follow([]);
-      written = ways;
-      if (ways.length > 0 && options.open !== null) opening ??= open(options.open);
-      opened?.follow(ways);
+      written = targets;
+      if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
+      opened?.follow(targets);
     },
     read: (): Pick<Snapshot, 'heartbeat'> => {
       const read = opened?.read() ?? proofs ?? {};
@@ -62,12 +66,14 @@ export function createHeartbeat(options: HeartbeatOptions | null, tell: (told: T
         const part = report?.[system] ?? null;
         return part !== null && writes?.prove !== undefined && leader?.(part) === name;
       };
-      const ways = access.filter(({ member }) => leads(member));
-      if (options === null || ways.length === 0) return;
+      const targets = access.filter(({ member }) => leads(member));
+      if (options === null || targets.length === 0) return;
       const prove = await options.openProof();
-      const told = await Promise.all(ways.map(async (way) => [way.member.system, await prove(way)] as const));
+      const result = await Promise.all(
+        targets.map(async (target) => [target.member.system, await prove(target)] as const),
+      );
       // A write that could not be sent does not cancel an earlier one that failed.
-      proofs = { ...proofs, ...Object.fromEntries(told.filter(([, beat]) => beat !== null)) };
+      proofs = { ...proofs, ...Object.fromEntries(result.filter(([, beat]) => beat !== null)) };
     },
     async close(): Promise<void> {
       closed = true;

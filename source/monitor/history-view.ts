@@ -1,39 +1,41 @@
-import type { Graph, History, Span } from './types.ts';
+import type { GraphSpan, MetricGraph, MetricHistory } from './types.ts';
 
 /** The duration of one sparkline point; 60 points cover five minutes. */
 export const bucketMs = 5_000;
 const bucketSeconds = 5;
 const keptBuckets = 120;
 
-const stepOf = { '10m': 1, '2h': 10, '24h': 60 } as const satisfies Record<Span, number>;
-const pointsOf: Readonly<Record<Span, number>> = { '10m': 600, '2h': 720, '24h': 1_440 };
+const stepOf = { '10m': 1, '2h': 10, '24h': 60 } as const satisfies Record<GraphSpan, number>;
+const pointsOf: Readonly<Record<GraphSpan, number>> = { '10m': 600, '2h': 720, '24h': 1_440 };
 /** The possible lengths of a time slot, in seconds. */
-export type Step = (typeof stepOf)[Span] | typeof bucketSeconds;
+export type SlotSeconds = (typeof stepOf)[GraphSpan] | typeof bucketSeconds;
 
 type Points = readonly (number | null)[];
 const empty: Points = [];
 /** More graphs than fit on a screen. The cache is cleared at this size and refilled on demand. */
-const mostMade = 64;
+const maxCachedGraphs = 64;
 
 /** The source of the metric series. */
-export type FigureSource<Line extends object> = {
+export type MetricSeriesSource<Line extends object> = {
   /** Returns the current second, or null if no data has been recorded yet. */
   open(): number | null;
   /** Returns a metric's series, or undefined if it has no data. A different object invalidates the cached graphs. */
   lineOf(key: string): Line | undefined;
   /** Returns the mean of a slot, or NaN for no data. Slots are `step` seconds long and numbered from the epoch. */
-  valueAt(line: Line, step: Step, slot: number): number;
+  valueAt(line: Line, step: SlotSeconds, slot: number): number;
 };
 
 /**
  * Builds the sparklines and graphs as of any time in epoch ms (null: now). They end at the last complete five seconds,
  * so that the screen changes every five seconds rather than on every poll, which saves bandwidth on a slow connection.
  */
-export function historyFrom<Line extends object>(source: FigureSource<Line>): (at: number | null) => History {
+export function createHistoryView<Line extends object>(
+  source: MetricSeriesSource<Line>,
+): (at: number | null) => MetricHistory {
   const sparks = new WeakMap<Line, { readonly end: number; readonly points: Points }>();
-  const made = new Map<string, { readonly line: Line; readonly graph: Graph }>();
+  const graphCache = new Map<string, { readonly line: Line; readonly graph: MetricGraph }>();
 
-  function seenFrom(at: number | null): History {
+  function historyAsOf(at: number | null): MetricHistory {
     const second = (): number | null => {
       const open = source.open();
       return open === null || at === null ? open : Math.min(open, Math.floor(at / 1_000));
@@ -59,18 +61,18 @@ export function historyFrom<Line extends object>(source: FigureSource<Line>): (a
         const every = Math.max(step, bucketSeconds);
         const end = (Math.floor(open / every) * every) / step;
         const to = 1_000 * step * end;
-        const known = made.get(`${span} ${key}`);
+        const known = graphCache.get(`${span} ${key}`);
         if (known?.line === line && known.graph.to === to) return known.graph;
         const points = pointsBetween(end - pointsOf[span], end, (slot) => source.valueAt(line, step, slot));
         const graph = { stepMs: 1_000 * step, to, points };
-        if (made.size >= mostMade) made.clear();
-        made.set(`${span} ${key}`, { line, graph });
+        if (graphCache.size >= maxCachedGraphs) graphCache.clear();
+        graphCache.set(`${span} ${key}`, { line, graph });
         return graph;
       },
-      until: seenFrom,
+      until: historyAsOf,
     };
   }
-  return seenFrom;
+  return historyAsOf;
 }
 
 /** Returns the points for a range of slots, starting at the first slot that has data. */

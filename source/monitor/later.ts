@@ -1,5 +1,5 @@
 /** Schedules `run` after a delay. Further requests before it fires are coalesced into that one call. */
-export function later(run: () => void) {
+export function createDeferredCall(run: () => void) {
   let timer: NodeJS.Timeout | null = null;
   const stop = (): void => {
     if (timer !== null) clearTimeout(timer);

@@ -1,35 +1,35 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { countdown } from '../base/countdown.ts';
 import { toProblem } from '../base/errors.ts';
-import type { Told } from '../base/events.ts';
-import { distance, patience } from '../base/patience.ts';
+import type { EventInput } from '../base/events.ts';
+import { latencyMultiplier, timeoutMultiplier } from '../base/patience.ts';
 import { byName, type Container } from '../base/topology.ts';
 import type { ContainerDetails, Discovered, EngineEvent } from '../engine/types.ts';
 import { report as assess } from '../stack/assess.ts';
-import { containerMoment } from '../stack/container-differences.ts';
-import { eventsBetween, type Known } from '../stack/differences.ts';
-import type { Snapshot, Unhealed } from '../stack/snapshot.ts';
+import { engineEventToDifference } from '../stack/container-differences.ts';
+import { type DiffBaseline, eventsBetween } from '../stack/differences.ts';
+import type { Snapshot, UnhealedFault } from '../stack/snapshot.ts';
 import { bySystem } from '../systems/by-system.ts';
-import type { Members } from '../systems/systems.ts';
-import { askedOf } from './asked.ts';
-import { isAlarming, shapeOf } from './attention.ts';
+import type { MembersBySystem } from '../systems/systems.ts';
+import { requestTimesOf } from './asked.ts';
+import { isAlarming, reportFingerprint } from './attention.ts';
 import { createAttribution } from './attribution.ts';
 import { createEngineTimes } from './engine-times.ts';
 import { watchEngine } from './engine-watch.ts';
 import { createEventLog } from './event-log.ts';
-import { focusOn, ofOneCluster } from './focus.ts';
+import { focusOnCluster, restrictAccessToCluster } from './focus.ts';
 import { createHeartbeat } from './heartbeat.ts';
 import { createHistory } from './history.ts';
-import { later } from './later.ts';
-import { cutOffBy } from './members/cut-off.ts';
-import { createMembers, isUp } from './members/members.ts';
+import { createDeferredCall } from './later.ts';
+import { createTunnelProblemCheck } from './members/cut-off.ts';
+import { createMemberPollers, isContainerUp } from './members/members.ts';
 import type { MonitorOptions } from './options.ts';
 import { createPushes } from './pushes.ts';
-import { createPast } from './recording/past.ts';
-import { createRhythm } from './rhythm.ts';
-import { remember, withStates } from './roster.ts';
+import { createSnapshotHistory } from './recording/past.ts';
+import { createPollScheduler } from './rhythm.ts';
+import { mergeDiscovery, withContainerStates } from './roster.ts';
 import { createStore } from './store.ts';
-import { createStranded } from './stranded.ts';
+import { createStrandedClientTracker } from './stranded.ts';
 import type { Monitor } from './types.ts';
 import { createUsageLog } from './usage-log.ts';
 
@@ -42,21 +42,21 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const store = createStore();
   const history = createHistory(intervalMs);
   const log = createEventLog();
-  const past = createPast();
-  const rhythm = createRhythm(intervalMs, (quick) => void round(quick));
+  const past = createSnapshotHistory();
+  const rhythm = createPollScheduler(intervalMs, (quick) => void pollRound(quick));
   const pushes = createPushes(
     openPushes,
-    (told) => {
+    (pushed) => {
       if (watch === null) return;
-      log.add(told.map(asked), now());
-      if (told.some(isAlarming)) wake(told.some(({ mark }) => mark === 'elected'));
+      log.add(pushed.map(asked), now());
+      if (pushed.some(isAlarming)) wake(pushed.some(({ mark }) => mark === 'elected'));
       publish([]);
     },
     now,
   );
-  const cutOff = cutOffBy(() => ({ view: watch?.view, containers }));
+  const cutOff = createTunnelProblemCheck(() => ({ view: watch?.view, containers }));
   const heartbeat = createHeartbeat(options.heartbeat ?? null, tell, cutOff);
-  const members = createMembers(openProbe, deadlineMs, now, cutOff);
+  const members = createMemberPollers(openProbe, deadlineMs, now, cutOff);
   const usage = createUsageLog(now);
   const times = createEngineTimes();
   const { dated, asked } = createAttribution({
@@ -65,17 +65,17 @@ export function createMonitor(options: MonitorOptions): Monitor {
     containers: () => containers,
     log: () => log.events,
   });
-  const stranded = createStranded(() => ({ ...watch, discovered, snapshot: store.get()?.snapshot }), tell);
+  const stranded = createStrandedClientTracker(() => ({ ...watch, discovered, snapshot: store.get()?.snapshot }), tell);
   let discovered: Discovered | null = null;
-  let unhealed: readonly Unhealed[] = [];
+  let unhealed: readonly UnhealedFault[] = [];
   let wanted: ReadonlySet<string> | null = null;
-  let previous: Known | null = null;
+  let previous: DiffBaseline | null = null;
   /** The fingerprint of the last published report, which excludes its metrics. */
   let shape = '';
   /** Late responses arrive in bursts when the machine is busy, so publish them together. */
-  const late = later(() => publish([]));
-  const again = later(() => resurvey([]));
-  let stopAges = () => {};
+  const late = createDeferredCall(() => publish([]));
+  const again = createDeferredCall(() => resurvey([]));
+  let cancelAging = () => {};
   let started = false;
   /** True once every member has been polled. From then on, each state change is logged as an event. */
   let settled = false;
@@ -88,9 +88,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
   /** Runs discovery. Runs are serialized so an older one never overwrites a newer one; container states apply at once. */
   function resurvey(events: readonly EngineEvent[]): void {
     const { details = [], view } = watch ?? {};
-    const seen = view?.state === 'connected' && discovered !== null ? withStates(discovered, details) : discovered;
+    const seen =
+      view?.state === 'connected' && discovered !== null ? withContainerStates(discovered, details) : discovered;
     if (seen !== null && seen !== discovered) {
-      know(seen);
+      setDiscovered(seen);
       if (events.some(({ name }) => containers.has(name))) wake();
       publish(events);
     }
@@ -98,7 +99,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       const engine = watch?.engine;
       if (engine && watch?.view.state === 'connected') {
         try {
-          take(await survey(engine, watch.details, discovered?.topology.stack || null));
+          applyDiscovery(await survey(engine, watch.details, discovered?.topology.stack || null));
           surveyProblem = null;
         } catch (error) {
           surveyProblem = error;
@@ -116,22 +117,22 @@ export function createMonitor(options: MonitorOptions): Monitor {
       surveyedShape = shape;
       if (events.some(({ name }) => containers.has(name))) wake();
       publish(events);
-      if (events.some(({ action }) => action === 'start' || action === 'unpause')) void round();
+      if (events.some(({ action }) => action === 'start' || action === 'unpause')) void pollRound();
     });
   }
 
-  function know(found: Discovered): void {
+  function setDiscovered(found: Discovered): void {
     discovered = found;
     containers = new Map(found.topology.containers.map((container) => [container.name, container]));
   }
 
   /** Applies a discovery result, merged with the current container states, which may be newer. */
-  function take(found: Discovered): void {
-    know(withStates(remember(discovered, found), watch?.details ?? []));
+  function applyDiscovery(found: Discovered): void {
+    setDiscovered(withContainerStates(mergeDiscovery(discovered, found), watch?.details ?? []));
     const { topology, access } = discovered ?? found;
     usage.keepOnly(new Set(topology.containers.map(({ id }) => id)));
     members.update(access);
-    const own = ofOneCluster(found, options.cluster);
+    const own = restrictAccessToCluster(found, options.cluster);
     pushes.follow(own.access);
     heartbeat.follow(own);
     if (found.againMs !== undefined && watch !== null) again.within(found.againMs);
@@ -148,10 +149,10 @@ export function createMonitor(options: MonitorOptions): Monitor {
       stack: topology?.stack ?? '',
       profile: topology?.profile ?? null,
       containers: (topology?.containers ?? [])
-        .map((container) => ({ ...container, usage: usage.read(container, at, intervalMs * patience()) }))
+        .map((container) => ({ ...container, usage: usage.read(container, at, intervalMs * timeoutMultiplier()) }))
         .sort(byName),
-      ...bySystem<Members>((name) =>
-        members.read(name, topology?.members ?? [], at, intervalMs * patience(), containers),
+      ...bySystem<MembersBySystem>((name) =>
+        members.read(name, topology?.members ?? [], at, intervalMs * timeoutMultiplier(), containers),
       ),
       ...(topology?.graphs === undefined ? {} : { graphs: topology.graphs }),
       ...heartbeat.read(),
@@ -164,7 +165,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   function publish(events: readonly EngineEvent[], quick = false): void {
     if (watch === null) return; // already stopped
     const at = now();
-    const taken = focusOn(options.cluster, snapshot(at));
+    const taken = focusOnCluster(options.cluster, snapshot(at));
     const report = assess(taken);
     const known = log.events;
     if (settled) {
@@ -172,16 +173,16 @@ export function createMonitor(options: MonitorOptions): Monitor {
       log.add(
         happened.map((event) => dated(event, events)),
         at,
-        askedOf(taken),
+        requestTimesOf(taken),
       );
       previous = now;
       heartbeat.beatIn(report);
       rhythm.look(report);
       stranded.follow(report, taken);
     }
-    watchAges(at);
+    scheduleAging(at);
     const before = shape;
-    shape = rhythm.isFast() ? shapeOf(report) : '';
+    shape = rhythm.isFast() ? reportFingerprint(report) : '';
     if (quick && shape === before && log.events === known) return;
     if (options.keepsFigures !== false) history.record(report, at);
     if (options.keepsPast === true) past.keep(taken, report);
@@ -189,28 +190,31 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   /** Schedules an update for the moment a silent member times out, instead of waiting for the next poll. */
-  function watchAges(at: number): void {
-    stopAges();
-    const change = started ? members.nextChange(at, intervalMs * patience()) : null;
-    stopAges = change === null ? () => {} : countdown(change - at, () => publish([]));
+  function scheduleAging(at: number): void {
+    cancelAging();
+    const change = started ? members.nextChange(at, intervalMs * timeoutMultiplier()) : null;
+    cancelAging = change === null ? () => {} : countdown(change - at, () => publish([]));
   }
 
   /** Polls every member once, and publishes when all have responded or the round times out. */
-  async function round(quick = false): Promise<void> {
+  async function pollRound(quick = false): Promise<void> {
     const engine = quick ? null : watch?.engine;
     let over = false;
     if (!quick && members.isTunnelSilent()) watch?.doubt();
     const asked = members.poll(
-      (name) => isUp(containers.get(name)),
+      (name) => isContainerUp(containers.get(name)),
       () => over && late.within(lateMs),
     );
     const sampled =
       engine && watch?.view.state === 'connected'
-        ? usage.sample(engine, ofStack(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch reports engine loss
+        ? usage.sample(engine, stackContainers(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch reports engine loss
         : null;
     const stack = discovered?.topology.stack;
     if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
-    await Promise.race([Promise.all([asked, sampled]), sleep(roundMs * distance(), undefined, { ref: false })]);
+    await Promise.race([
+      Promise.all([asked, sampled]),
+      sleep(roundMs * latencyMultiplier(), undefined, { ref: false }),
+    ]);
     publish([], quick);
     over = true;
     await asked;
@@ -226,11 +230,11 @@ export function createMonitor(options: MonitorOptions): Monitor {
     if (container === undefined || !settled) return;
     // Ignore the network disconnect that accompanies a container's exit.
     if (event.action.startsWith('network-') && times.hasEnded(event)) return;
-    const moment = containerMoment(container, event);
+    const moment = engineEventToDifference(container, event);
     if (moment !== null) log.add([dated({ ...moment, at: event.at }, [event])], now());
   }
 
-  function ofStack(): readonly ContainerDetails[] {
+  function stackContainers(): readonly ContainerDetails[] {
     return (watch?.details ?? []).filter(({ container }) => containers.has(container.name));
   }
 
@@ -240,7 +244,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     pushes.attend();
   }
 
-  function tell(event: Told): void {
+  function tell(event: EventInput): void {
     log.add([event], now());
     if (watch !== null && isAlarming(event)) wake();
     if (watch !== null) publish([]);
@@ -265,7 +269,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       await open().first;
       await open().resync();
       await surveyed;
-      await round();
+      await pollRound();
       late.now();
     },
     async prove() {
@@ -283,7 +287,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     },
     async stop() {
       for (const part of [rhythm, again, stranded, late]) part.stop();
-      stopAges();
+      cancelAging();
       watch?.stop();
       watch = null;
       pushes.close();

@@ -1,10 +1,10 @@
-import type { Push } from '../base/push.ts';
+import type { PushNotification } from '../base/push.ts';
 import type { Access } from '../engine/types.ts';
-import type { Keeper, System } from '../systems/system.ts';
+import type { EventSubscription, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 
 /** Keeps each system's event subscriptions open on the current members. No events are emitted after `close`. */
-export type Pushing = {
+export type SystemSubscriptions = {
   follow(access: readonly Access[]): void;
   /** Prompts the systems that do not push their own changes to check for any now. */
   attend(): void;
@@ -12,20 +12,20 @@ export type Pushing = {
 };
 
 /** Opens each system's subscriptions when its first member is discovered. */
-export function openPushes(tell: (push: Push) => void): Pushing {
+export function openPushes(onPush: (push: PushNotification) => void): SystemSubscriptions {
   let closed = false;
   let access: readonly Access[] = [];
-  const keepers = new Map<string, Promise<Keeper>>();
-  const opened = new Set<Keeper>();
+  const keepers = new Map<string, Promise<EventSubscription>>();
+  const opened = new Set<EventSubscription>();
   const attend = (): void => {
     for (const keeper of opened) keeper.attend?.();
   };
-  const say = (push: Push): void => {
-    if (!closed) tell(push);
+  const emit = (push: PushNotification): void => {
+    if (!closed) onPush(push);
   };
 
-  async function load(keep: NonNullable<System['keep']>): Promise<Keeper> {
-    const keeper = await keep(say, attend);
+  async function load(keep: NonNullable<System['keep']>): Promise<EventSubscription> {
+    const keeper = await keep(emit, attend);
     opened.add(keeper);
     if (closed) keeper.close();
     else keeper.follow(access);

@@ -1,15 +1,15 @@
 import type { ContainerDetails, Discovered, Engine } from '../engine/types.ts';
-import type { Unhealed } from '../stack/snapshot.ts';
-import type { WhoDid } from './attribution.ts';
+import type { UnhealedFault } from '../stack/snapshot.ts';
+import type { InitiatorLookup } from './attribution.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
-import type { OpenProbe } from './members/members.ts';
+import type { OpenMemberProbe } from './members/members.ts';
 import type { OpenPushes } from './pushes.ts';
 
 export type MonitorOptions = {
   readonly connect: () => Promise<Engine>;
   /** Discovers the stack and its members' endpoints among the engine's containers. `stack` is the one monitored so far. */
   readonly survey: (engine: Engine, details: readonly ContainerDetails[], stack: string | null) => Promise<Discovered>;
-  readonly openProbe: OpenProbe;
+  readonly openProbe: OpenMemberProbe;
   /** The one cluster to monitor when there are several. Default: all. */
   readonly cluster?: string | null;
   /** Opens the systems' event subscriptions. If omitted, only engine events are pushed. */
@@ -21,8 +21,8 @@ export type MonitorOptions = {
   /** Whether to keep past snapshots. Default: false. */
   readonly keepsPast?: boolean;
   /** Reads a stack's unhealed faults from the fault journal. Never rejects. If omitted, the journal is not read. */
-  readonly readUnhealed?: (stack: string, engine: string) => Promise<readonly Unhealed[]>;
-  readonly whoDid?: WhoDid;
+  readonly readUnhealed?: (stack: string, engine: string) => Promise<readonly UnhealedFault[]>;
+  readonly whoDid?: InitiatorLookup;
   readonly intervalMs: number;
   /** The timeout for one request to a member. */
   readonly deadlineMs: number;

@@ -1,22 +1,22 @@
 import type { Access } from '../engine/types.ts';
 import type { Probe } from '../systems/kit/probe.ts';
-import type { Open } from '../systems/system.ts';
-import { type Claims, systems } from '../systems/systems.ts';
+import type { OpenProbe } from '../systems/system.ts';
+import { type ProbeResults, systems } from '../systems/systems.ts';
 
 /** The kinds of status query that a member can receive. PostgreSQL is queried separately from its Patroni. */
-export type Question = keyof Claims;
+export type ProbeKind = keyof ProbeResults;
 
 /** The probe loaders of all systems, by query kind. */
 const loaders = Object.assign({}, ...Object.values(systems).map(({ probes }) => probes)) as {
-  readonly [Asked in Question]: () => Promise<Open<Claims[Asked]>>;
+  readonly [Asked in ProbeKind]: () => Promise<OpenProbe<ProbeResults[Asked]>>;
 };
 
 /** Opens a probe for one member. It does not connect until the first `ask`. The timeout applies to each call. */
-export async function openProbe<Asked extends Question>(
-  question: Asked,
+export async function openProbe<Asked extends ProbeKind>(
+  probeKind: Asked,
   access: Access,
-  deadlineMs = 1000,
-): Promise<Probe<Claims[Asked]>> {
-  const open = await loaders[question]();
-  return open(access, deadlineMs);
+  timeoutMs = 1000,
+): Promise<Probe<ProbeResults[Asked]>> {
+  const open = await loaders[probeKind]();
+  return open(access, timeoutMs);
 }

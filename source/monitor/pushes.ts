@@ -1,5 +1,5 @@
-import type { Told } from '../base/events.ts';
-import type { Push } from '../base/push.ts';
+import type { EventInput } from '../base/events.ts';
+import type { PushNotification } from '../base/push.ts';
 import type { Access } from '../engine/types.ts';
 import type { openPushes } from './open-pushes.ts';
 
@@ -9,46 +9,46 @@ export type OpenPushes = () => Promise<typeof openPushes>;
 /** Keeps the systems' event subscriptions open on the current members, and converts pushed messages to events. */
 export function createPushes(
   open: OpenPushes | null,
-  tell: (events: readonly Told[]) => void,
+  emit: (events: readonly EventInput[]) => void,
   now: () => number = Date.now,
 ) {
-  let pushing: Promise<ReturnType<typeof openPushes>> | null = null;
+  let subscriptions: Promise<ReturnType<typeof openPushes>> | null = null;
   let access: readonly Access[] = [];
-  let pending: Told[] = [];
+  let pending: EventInput[] = [];
   let closed = false;
 
   /** Batches messages that arrive together, e.g. after a reconnect, because their order reveals which are already logged. */
-  function take(push: Push): void {
+  function enqueue(push: PushNotification): void {
     const event = eventOf(push, now() - performance.now());
     if (event === null || closed) return;
     if (pending.push(event) > 1) return;
     queueMicrotask(() => {
       const events = pending;
       pending = [];
-      if (!closed) tell(events);
+      if (!closed) emit(events);
     });
   }
 
   return {
     follow(found: readonly Access[]): void {
       access = found;
-      if (open === null || closed || (pushing === null && found.length === 0)) return;
-      pushing ??= open().then((openPushes) => openPushes(take));
-      void pushing.then((opened) => !closed && opened.follow(access));
+      if (open === null || closed || (subscriptions === null && found.length === 0)) return;
+      subscriptions ??= open().then((openPushes) => openPushes(enqueue));
+      void subscriptions.then((opened) => !closed && opened.follow(access));
     },
     /** Prompts a check for changes in etcd, which does not push its own state. */
     attend(): void {
-      void pushing?.then((opened) => opened.attend());
+      void subscriptions?.then((opened) => opened.attend());
     },
     close(): void {
       closed = true;
-      void pushing?.then((opened) => opened.close());
+      void subscriptions?.then((opened) => opened.close());
     },
   };
 }
 
 /** @param skew the offset to add to a monotonic time to get epoch ms */
-function eventOf({ event, at, lateSince }: Push, skew: number): Told | null {
+function eventOf({ event, at, lateSince }: PushNotification, skew: number): EventInput | null {
   if (event === null) return null;
   const late = lateSince === undefined ? {} : { lateSince: lateSince + skew };
   return { ...event, at: event.at ?? at + skew, seenAt: at + skew, ...late };

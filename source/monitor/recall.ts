@@ -1,4 +1,4 @@
-import type { StackEvent, Told } from '../base/events.ts';
+import type { EventInput, StackEvent } from '../base/events.ts';
 
 /** Duplicate windows. Polling can lag and Patroni writes its history only after a promotion; engine times are exact. */
 const [factWithinMs, textWithinMs] = [30_000, 1_000];
@@ -7,21 +7,25 @@ const [factWithinMs, textWithinMs] = [30_000, 1_000];
  * Prepares historical events from before monitoring began: oldest first, with negative IDs, without those already in
  * `events`, and limited to the newest `room`. `now` is when they were loaded, in epoch ms.
  */
-export function recalled(
-  told: readonly Told[],
+export function toHistoricalEvents(
+  history: readonly EventInput[],
   events: readonly StackEvent[],
   { now, room }: { readonly now: number; readonly room: number },
 ): readonly StackEvent[] {
-  const untold = told.filter((event) => !events.some((own) => tellsTheSame(event, own)));
-  const kept = untold.toSorted((a, b) => a.at - b.at).slice(Math.max(0, untold.length - Math.max(0, room)));
+  const unlogged = history.filter((event) => !events.some((observed) => isDuplicate(event, observed)));
+  const kept = unlogged.toSorted((a, b) => a.at - b.at).slice(Math.max(0, unlogged.length - Math.max(0, room)));
   return kept.map((event, index) => ({ by: null, fact: null, seenAt: now, ...event, id: index - kept.length }));
 }
 
 /** Whether a historical event duplicates an event that this monitor observed. */
-function tellsTheSame(memory: Told, own: StackEvent): boolean {
-  if (memory.source !== own.source) return false;
-  const apartMs = Math.abs(memory.at - own.at);
-  if (memory.fact != null && memory.fact.topic === own.fact?.topic && memory.fact.value === own.fact.value)
+function isDuplicate(historical: EventInput, observed: StackEvent): boolean {
+  if (historical.source !== observed.source) return false;
+  const apartMs = Math.abs(historical.at - observed.at);
+  if (
+    historical.fact != null &&
+    historical.fact.topic === observed.fact?.topic &&
+    historical.fact.value === observed.fact.value
+  )
     return apartMs <= factWithinMs;
-  return memory.subject === own.subject && memory.text === own.text && apartMs <= textWithinMs;
+  return historical.subject === observed.subject && historical.text === observed.text && apartMs <= textWithinMs;
 }

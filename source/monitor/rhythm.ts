@@ -1,5 +1,5 @@
 import type { Report } from '../stack/report.ts';
-import { createAttention } from './attention.ts';
+import { createAdaptivePolling } from './attention.ts';
 
 /** Tolerance for timers that fire slightly early or late. */
 const slackMs = 50;
@@ -9,19 +9,19 @@ const slackMs = 50;
  * which looks for state changes rather than metrics. Uses the monotonic clock, so setting the clock back cannot stall
  * it.
  */
-export function createRhythm(intervalMs: number, round: (quick: boolean) => void) {
-  const attention = createAttention();
+export function createPollScheduler(intervalMs: number, poll: (quick: boolean) => void) {
+  const adaptivePolling = createAdaptivePolling();
   let timer: NodeJS.Timeout | null = null;
   let dueAt = 0;
-  let figuresAt = Number.NEGATIVE_INFINITY;
+  let lastFullPollAt = Number.NEGATIVE_INFINITY;
 
-  const waitMs = (): number => attention.next(performance.now(), intervalMs);
+  const waitMs = (): number => adaptivePolling.next(performance.now(), intervalMs);
 
   function tick(): void {
     const now = performance.now();
-    const quick = now < figuresAt + intervalMs - slackMs;
-    if (!quick) figuresAt = now;
-    round(quick);
+    const quick = now < lastFullPollAt + intervalMs - slackMs;
+    if (!quick) lastFullPollAt = now;
+    poll(quick);
     schedule(dueAt + waitMs());
   }
 
@@ -31,7 +31,7 @@ export function createRhythm(intervalMs: number, round: (quick: boolean) => void
   }
 
   /** Reschedules the next poll if it should now happen sooner. */
-  function hurry(): void {
+  function rescheduleIfSooner(): void {
     const soon = performance.now() + waitMs();
     if (timer === null || soon >= dueAt) return;
     clearTimeout(timer);
@@ -46,13 +46,13 @@ export function createRhythm(intervalMs: number, round: (quick: boolean) => void
     },
     /** Starts fast polling. */
     wake(elected = false): void {
-      attention.wake(performance.now(), elected);
-      hurry();
+      adaptivePolling.wake(performance.now(), elected);
+      rescheduleIfSooner();
     },
     /** Processes the latest report. Starts fast polling if a verdict has changed. */
     look(report: Report): void {
-      attention.look(report, performance.now());
-      hurry();
+      adaptivePolling.look(report, performance.now());
+      rescheduleIfSooner();
     },
     isFast: (): boolean => waitMs() < intervalMs,
     stop(): void {

@@ -3,11 +3,11 @@ import { type Container, type Member, serviceAt } from '../base/topology.ts';
 import type { ContainerDetails, Discovered } from '../engine/types.ts';
 
 /** Merges a new discovery result with the previous one, retaining missing members and last known addresses. */
-export const remember = (before: Discovered | null, found: Discovered): Discovered =>
+export const mergeDiscovery = (before: Discovered | null, found: Discovered): Discovered =>
   before === null ? found : withAddresses(before, withMissing(before, found));
 
 /** Updates the container states without a new discovery. Returns the same object if nothing has changed. */
-export function withStates(known: Discovered, details: readonly ContainerDetails[]): Discovered {
+export function withContainerStates(known: Discovered, details: readonly ContainerDetails[]): Discovered {
   const now = new Map(details.map(({ container }) => [container.id, container]));
   let changed = false;
   const containers = known.topology.containers.map((before) => {
@@ -24,13 +24,13 @@ export function withStates(known: Discovered, details: readonly ContainerDetails
  * therefore keeps its old addresses until another member takes them.
  */
 function withAddresses(before: Discovered, { topology, access }: Discovered): Discovered {
-  const had = new Map(before.topology.members.map((member) => [nameOf(member), member]));
+  const previousMembers = new Map(before.topology.members.map((member) => [nameOf(member), member]));
   const missing = new Set(topology.containers.flatMap(({ name, state }) => (state === 'missing' ? name : [])));
   const taken = new Set(
     topology.members.flatMap(({ system, aliases }) => aliases.map((alias) => `${system}:${alias}`)),
   );
   const keep = (member: Member): Member => {
-    const was = had.get(nameOf(member));
+    const was = previousMembers.get(nameOf(member));
     const kept = (was?.aliases ?? []).filter((alias) => isIP(alias) && !taken.has(`${member.system}:${alias}`));
     // The member's cluster came from its configuration, which was removed with the container.
     const whole = missing.has(member.container) ? { ...was, ...member } : member;
@@ -38,7 +38,7 @@ function withAddresses(before: Discovered, { topology, access }: Discovered): Di
   };
   return {
     topology: { ...topology, members: topology.members.map(keep) },
-    access: access.map((way) => ({ ...way, member: keep(way.member) })),
+    access: access.map((route) => ({ ...route, member: keep(route.member) })),
   };
 }
 
@@ -56,7 +56,7 @@ function withMissing(before: Discovered, found: Discovered): Discovered {
   const members = new Set(found.topology.members.map(nameOf));
   const missing = before.access
     .filter(({ member }) => !members.has(nameOf(member)) && gone.some(({ name }) => name === member.container))
-    .map((way) => ({ ...way, member: withoutAddresses(way.member), endpoint: null, postgres: null }));
+    .map((route) => ({ ...route, member: withoutAddresses(route.member), endpoint: null, postgres: null }));
   return {
     topology: {
       ...found.topology,

@@ -1,7 +1,7 @@
-import type { View } from './types.ts';
+import type { StackView } from './types.ts';
 
 /** Holds the latest value, or null if there is none, and notifies listeners when a new one is published. */
-export function createStore<T = View>() {
+export function createStore<T = StackView>() {
   const listeners = new Set<() => void>();
   let current: T | null = null;
   return {

@@ -1,7 +1,7 @@
 import type { ContainerDetails, EngineEvent } from '../engine/types.ts';
 
 /** Converts a SIGKILL event to the `die` event that must follow 50 to 150 ms later. Returns null for any other event. */
-export function endBy(event: EngineEvent): EngineEvent | null {
+export function sigkillToDieEvent(event: EngineEvent): EngineEvent | null {
   if (event.action !== 'kill' || event.attributes.signal !== '9') return null;
   return { ...event, action: 'die', attributes: { ...event.attributes, exitCode: '137' } };
 }
@@ -11,7 +11,10 @@ export function endBy(event: EngineEvent): EngineEvent | null {
  * Docker blocks inspect calls for a container that has just died until its network is torn down, 120 ms later (it holds
  * the container's lock: moby daemon/monitor.go), so until then the event is the only source.
  */
-export function told(details: ContainerDetails, { action, attributes }: EngineEvent): ContainerDetails | null {
+export function applyContainerEvent(
+  details: ContainerDetails,
+  { action, attributes }: EngineEvent,
+): ContainerDetails | null {
   const { container } = details;
   if (action === 'pause') return { ...details, container: { ...container, state: 'paused' } };
   if (action === 'unpause') return { ...details, container: { ...container, state: 'running' } };

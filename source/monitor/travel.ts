@@ -1,46 +1,55 @@
 import type { StackEvent } from '../base/events.ts';
 import { report as assess } from '../stack/assess.ts';
 import { type Incident, incidentsOf } from '../stack/incidents.ts';
-import { momentBeside, seenFrom, shownFrom } from './moments.ts';
-import type { Past, Store, Travel, View } from './types.ts';
+import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './moments.ts';
+import type { MonitorStore, SnapshotHistory, StackView, TimeTravel } from './types.ts';
 
 /**
  * Navigates the history that the monitor has collected since it started. The live position shows `store`. At a past
  * position the monitor keeps running, but listeners are notified only of moves. Stepping past the end returns to live.
  */
-export function createTravel({ store, past }: { readonly store: Store; readonly past: Past }): Travel {
+export function createTimeTravel({
+  store,
+  past,
+}: {
+  readonly store: MonitorStore;
+  readonly past: SnapshotHistory;
+}): TimeTravel {
   const listeners = new Set<() => void>();
   /** The past view being shown; null when live. */
-  let there: { readonly at: number; readonly view: View } | null = null;
+  let pastView: { readonly at: number; readonly view: StackView } | null = null;
   let unsubscribe = (): void => {};
-  const tell = (): void => {
+  const notifyListeners = (): void => {
     for (const listener of listeners) listener();
   };
 
   /** Moves to a past time. Does nothing if no snapshot is retained for it. */
-  function go(to: number): void {
+  function seek(to: number): void {
     const latest = store.get();
     if (latest === null || past.range === null) return;
     const at = Math.min(Math.max(to, past.range.from), past.range.to);
     const snapshot = past.snapshotAt(at);
     if (snapshot === null) return;
-    const events = latest.events.filter((event) => seenFrom(event) <= at);
+    const events = latest.events.filter((event) => eventObservedAt(event) <= at);
     const incidents = incidentsUntil(at, latest.incidents, events);
-    there = { at, view: { snapshot, report: assess(snapshot), events, incidents, history: latest.history.until(at) } };
-    tell();
+    pastView = {
+      at,
+      view: { snapshot, report: assess(snapshot), events, incidents, history: latest.history.until(at) },
+    };
+    notifyListeners();
   }
 
   function toNow(): void {
-    if (there === null) return;
-    there = null;
-    tell();
+    if (pastView === null) return;
+    pastView = null;
+    notifyListeners();
   }
 
   return {
     store: {
-      get: () => there?.view ?? store.get(),
+      get: () => pastView?.view ?? store.get(),
       subscribe(listener) {
-        if (listeners.size === 0) unsubscribe = store.subscribe(() => there === null && tell());
+        if (listeners.size === 0) unsubscribe = store.subscribe(() => pastView === null && notifyListeners());
         listeners.add(listener);
         return () => {
           listeners.delete(listener);
@@ -48,17 +57,17 @@ export function createTravel({ store, past }: { readonly store: Store; readonly 
         };
       },
     },
-    position: () => ({ at: there?.at ?? null, range: past.range, moves: there === null }),
+    position: () => ({ at: pastView?.at ?? null, range: past.range, moves: pastView === null }),
     step(unit, by) {
       const latest = store.get();
-      if (latest === null || (there === null && by === 1)) return;
+      if (latest === null || (pastView === null && by === 1)) return;
       const { events, incidents } = latest;
-      const at = there?.at ?? (unit === 'second' ? latest.snapshot.at : Infinity);
-      const to = momentBeside({ past, events, incidents }, at, unit, by);
-      if (to !== null) go(to);
+      const at = pastView?.at ?? (unit === 'second' ? latest.snapshot.at : Infinity);
+      const to = adjacentTime({ past, events, incidents }, at, unit, by);
+      if (to !== null) seek(to);
       else if (by === 1) toNow();
     },
-    goTo: (to) => go(shownFrom(to, past)),
+    goTo: (to) => seek(firstSnapshotTimeFrom(to, past)),
     toNow,
     play: null,
   };

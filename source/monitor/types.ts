@@ -1,35 +1,35 @@
-import type { StackEvent, Told } from '../base/events.ts';
+import type { EventInput, StackEvent } from '../base/events.ts';
 import type { Incident } from '../stack/incidents.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import type { IncidentsAmong } from './event-log.ts';
+import type { PastIncidentLookup } from './event-log.ts';
 
 /** The state that front ends display: one immutable value per poll or pushed event. */
-export type View = {
+export type StackView = {
   readonly snapshot: Snapshot;
   readonly report: Report;
   /** A bounded list, newest last. The array is replaced only when an event is added. */
   readonly events: readonly StackEvent[];
   /** Oldest first and bounded like the events. The array is replaced when an incident changes. */
   readonly incidents: readonly Incident[];
-  readonly history: History;
+  readonly history: MetricHistory;
 };
 
 /** Bounded series of metric averages, oldest first; null means no data. Keys: `cpu:NAME`, `tps:NAME`, `ops:NAME` … */
-export type History = {
+export type MetricHistory = {
   /** One point per 5 s, for sparklines. The array is replaced when a point is added, so it is safe to cache by identity. */
   series(key: string): readonly (number | null)[];
   /** Points per second for 10 minutes, per 10 s for 2 hours, or per minute for a day. Cacheable like `series`. */
-  graph(key: string, span: Span): Graph;
+  graph(key: string, span: GraphSpan): MetricGraph;
   /** Returns the history as it was at `at` (epoch ms). */
-  until(at: number): History;
+  until(at: number): MetricHistory;
 };
-export type Span = '10m' | '2h' | '24h';
+export type GraphSpan = '10m' | '2h' | '24h';
 /** `to` is the end of the last point, in epoch ms. The points start at the first data or at the start of the span. */
-export type Graph = { readonly stepMs: number; readonly to: number; readonly points: readonly (number | null)[] };
+export type MetricGraph = { readonly stepMs: number; readonly to: number; readonly points: readonly (number | null)[] };
 
 /** The retained snapshots, either in memory or in a recording. Times are epoch ms. */
-export type Past = {
+export type SnapshotHistory = {
   /** The earliest and latest times that can be shown; null if there is no snapshot yet. */
   readonly range: { readonly from: number; readonly to: number } | null;
   /** Returns the last retained snapshot taken at or before `at`, or null if there is none. */
@@ -39,10 +39,10 @@ export type Past = {
 };
 
 /** The UI's position in time and the ways to move it. "Now" is the live state or, in a recording, the playback position. */
-export type Travel = {
+export type TimeTravel = {
   /** The view to show: the latest one, or that of the selected time. Subscribers are also notified of moves. */
-  readonly store: Store;
-  position(): Position;
+  readonly store: MonitorStore;
+  position(): TimePosition;
   /** Moves to the previous or next second, event or incident and pauses there. Does nothing if there is none. */
   step(unit: 'second' | 'event' | 'incident', by: 1 | -1): void;
   /** Moves to the first snapshot that shows what had happened by `at` (epoch ms) and pauses there. */
@@ -50,18 +50,18 @@ export type Travel = {
   /** Returns to the live view. A recording resumes playback from its current position. */
   toNow(): void;
   /** The playback controls; null when monitoring live. */
-  readonly play: Play | null;
+  readonly play: PlaybackControls | null;
 };
 
-export type Position = {
+export type TimePosition = {
   /** The displayed time in epoch ms; null for the live view. Never null in a recording. */
   readonly at: number | null;
-  readonly range: Past['range'];
+  readonly range: SnapshotHistory['range'];
   /** Whether time is advancing: true in the live view and while a recording plays. */
   readonly moves: boolean;
 };
 
-export type Play = {
+export type PlaybackControls = {
   /** The recording's name, for the header. */
   readonly name: string;
   /** The playback speed; 1 is real time. */
@@ -75,7 +75,7 @@ export type Play = {
 };
 
 /** Starts and stops recording to a file, for the UI's record key. */
-export type Recording = {
+export type RecordingControls = {
   /** Starts recording and resolves with the file's path. Rejects if recording cannot start. */
   start(): Promise<string>;
   /** Stops recording and completes the file. Does nothing if no recording is in progress. */
@@ -83,17 +83,17 @@ export type Recording = {
   /** Returns the recording in progress, with the bytes written so far, or null. */
   state(): { readonly path: string; readonly since: number; readonly bytes: number } | null;
   /** Notifies the listener when recording starts or stops. If it stopped because of an error, the message is passed. */
-  subscribe(listener: (trouble: string | null) => void): () => void;
+  subscribe(listener: (errorMessage: string | null) => void): () => void;
 };
 
 /** For `useSyncExternalStore`. `get` is null until the first snapshot. */
-export type Store = {
-  get(): View | null;
+export type MonitorStore = {
+  get(): StackView | null;
   subscribe(listener: () => void): () => void;
 };
 
 export type Monitor = {
-  readonly store: Store;
+  readonly store: MonitorStore;
   start(): void;
   /** Polls all members now, concurrently. Resolves when each has responded or timed out. */
   refresh(): Promise<void>;
@@ -102,10 +102,10 @@ export type Monitor = {
   /** Limits resource usage sampling to these containers (those on screen); null samples all. */
   sampleOnly(containerNames: ReadonlySet<string> | null): void;
   /** The snapshots retained since the start. */
-  readonly past: Past;
+  readonly past: SnapshotHistory;
   /** Adds one of paws-top's own events to the timeline. */
-  tell(event: Told): void;
+  tell(event: EventInput): void;
   /** Prepends events from before monitoring began, oldest first, skipping any already logged. Takes effect only once. */
-  recall(events: readonly Told[], incidentsAmong?: IncidentsAmong): void;
+  recall(events: readonly EventInput[], incidentsAmong?: PastIncidentLookup): void;
   stop(): Promise<void>;
 };

@@ -1,21 +1,24 @@
-import type { Fact, StackEvent, Told } from '../base/events.ts';
+import type { EventInput, Fact, StackEvent } from '../base/events.ts';
 
 /** `past` is true if a later event on the same topic is already logged, so this one does not change the known state. */
-export type Unheard = { readonly past: boolean; readonly event: Told };
+export type UnloggedEvent = { readonly past: boolean; readonly event: EventInput };
 
-const factsOf = ({ fact, implies = [] }: Told): readonly Fact[] => (fact == null ? implies : [fact, ...implies]);
+const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] => (fact == null ? implies : [fact, ...implies]);
 
 /**
  * Deduplicates events that arrived late, e.g. after a subscription was down. Polling has already logged some of them,
  * in the same order. A missed event that precedes a logged one is given the time of that logged event.
  */
-export function unheard(told: readonly Told[], log: readonly StackEvent[]): readonly Unheard[] {
-  const late = told.filter(({ lateSince }) => lateSince !== undefined);
-  const seen = new Map<string, StackEvent[]>();
+export function dedupeLateEvents(
+  incoming: readonly EventInput[],
+  log: readonly StackEvent[],
+): readonly UnloggedEvent[] {
+  const late = incoming.filter(({ lateSince }) => lateSince !== undefined);
+  const loggedByTopic = new Map<string, StackEvent[]>();
   const matches = new Map(late.map((event) => [event, matchOf(event)]));
 
   /** Consumes and returns the next logged event on the same topic, if it has the same value. */
-  function matchOf(event: Told): StackEvent | null {
+  function matchOf(event: EventInput): StackEvent | null {
     for (const { topic, value } of factsOf(event)) {
       const queue = queueOf(topic, event.lateSince ?? 0);
       if (queue[0]?.fact?.value === value) return queue.shift() ?? null;
@@ -26,13 +29,13 @@ export function unheard(told: readonly Told[], log: readonly StackEvent[]): read
   function queueOf(topic: string, since: number): StackEvent[] {
     const values = new Set(late.flatMap(factsOf).flatMap((fact) => (fact.topic === topic ? [fact.value] : [])));
     const queue =
-      seen.get(topic) ??
+      loggedByTopic.get(topic) ??
       log.filter(({ fact, seenAt }) => fact?.topic === topic && seenAt >= since && values.has(fact.value));
-    seen.set(topic, queue);
+    loggedByTopic.set(topic, queue);
     return queue;
   }
 
-  return told.flatMap((event): readonly Unheard[] => {
+  return incoming.flatMap((event): readonly UnloggedEvent[] => {
     if (event.lateSince === undefined) return [{ past: false, event }];
     if (matches.get(event) !== null) return [];
     const topics = new Set(factsOf(event).map(({ topic }) => topic));

@@ -1,12 +1,12 @@
 import { toProblem } from '../base/errors.ts';
-import { type Attempts, judge, neverRead, type Reading } from '../base/reading.ts';
+import { neverRead, type ProbeHistory, type Reading, toReading } from '../base/reading.ts';
 import type { Container } from '../base/topology.ts';
-import type { UsageClaim } from '../base/usage.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts';
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createUsageLog(now: () => number) {
-  const attempts = new Map<string, Attempts<UsageClaim>>();
+  const attempts = new Map<string, ProbeHistory<ResourceUsageSample>>();
   let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
   const everyMs = (): number => sampler?.sampler.everyMs ?? 0;
@@ -41,9 +41,11 @@ export function createUsageLog(now: () => number) {
       }
     },
     /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
-    read(container: Container, at: number, intervalMs: number): Reading<UsageClaim> {
+    read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
       const known = attempts.get(container.id);
-      return known === undefined ? neverRead : judge(known, at, intervalMs + everyMs(), container.state === 'running');
+      return known === undefined
+        ? neverRead
+        : toReading(known, at, intervalMs + everyMs(), container.state === 'running');
     },
     keepOnly(ids: ReadonlySet<string>): void {
       for (const id of attempts.keys()) if (!ids.has(id)) attempts.delete(id);

@@ -1,4 +1,4 @@
-import { keyOf, type PlacedSession, type SessionRow } from '../systems/kit/sessions.ts';
+import { type BlockingTreeSession, type SessionRow, sessionKeyOf } from '../systems/kit/sessions.ts';
 
 const ranks: Readonly<Record<string, number>> = {
   active: 0,
@@ -12,25 +12,27 @@ const rankOf = ({ state }: SessionRow): number => ranks[state] ?? 2;
  * idle-in-transaction sessions, longest first. A session with several blockers goes under one that is itself blocked,
  * as that one ends last.
  */
-export function inPlace(rows: readonly SessionRow[]): readonly PlacedSession[] {
+export function toBlockingTree(rows: readonly SessionRow[]): readonly BlockingTreeSession[] {
   const byKey = new Map(rows.map((row) => [row.key, row]));
   const blockersOf = (row: SessionRow): readonly SessionRow[] =>
-    row.blockedBy.flatMap((id) => byKey.get(keyOf(row, id)) ?? []);
-  const above = new Map<SessionRow, SessionRow>();
+    row.blockedBy.flatMap((id) => byKey.get(sessionKeyOf(row, id)) ?? []);
+  const parentOf = new Map<SessionRow, SessionRow>();
   for (const row of rows) {
     const blockers = blockersOf(row);
     const blocker = blockers.find(({ blockedBy }) => blockedBy.length > 0) ?? blockers[0];
     // In a deadlock, which lasts until PostgreSQL aborts one side, the later row becomes the root.
-    if (blocker !== undefined && !leadsTo(above, blocker, row)) above.set(row, blocker);
+    if (blocker !== undefined && !leadsTo(parentOf, blocker, row)) parentOf.set(row, blocker);
   }
-  const beneath = Map.groupBy(above.keys(), (row) => above.get(row));
-  const placed = (row: SessionRow, depth: number): readonly PlacedSession[] => {
-    const waiting = (beneath.get(row) ?? []).toSorted(longestFirst).flatMap((each) => placed(each, depth + 1));
+  const waitersOf = Map.groupBy(parentOf.keys(), (row) => parentOf.get(row));
+  const flattenSubtree = (row: SessionRow, depth: number): readonly BlockingTreeSession[] => {
+    const waiting = (waitersOf.get(row) ?? [])
+      .toSorted(longestFirst)
+      .flatMap((each) => flattenSubtree(each, depth + 1));
     return [{ ...row, depth, holdsUp: waiting.length }, ...waiting];
   };
   return rows
-    .filter((row) => !above.has(row))
-    .map((row) => placed(row, 0))
+    .filter((row) => !parentOf.has(row))
+    .map((row) => flattenSubtree(row, 0))
     .toSorted(([a], [b]) => {
       if (a === undefined || b === undefined) return 0;
       return b.holdsUp - a.holdsUp || rankOf(a) - rankOf(b) || longestFirst(a, b);
@@ -42,7 +44,7 @@ export function inPlace(rows: readonly SessionRow[]): readonly PlacedSession[] {
 const longestFirst = (a: SessionRow, b: SessionRow): number =>
   (a.state === 'idle' && b.state === 'idle' ? 0 : b.sinceMs - a.sinceMs) || (a.key < b.key ? -1 : 1);
 
-function leadsTo(above: ReadonlyMap<SessionRow, SessionRow>, from: SessionRow, to: SessionRow): boolean {
-  for (let at: SessionRow | undefined = from; at !== undefined; at = above.get(at)) if (at === to) return true;
+function leadsTo(parentOf: ReadonlyMap<SessionRow, SessionRow>, from: SessionRow, to: SessionRow): boolean {
+  for (let at: SessionRow | undefined = from; at !== undefined; at = parentOf.get(at)) if (at === to) return true;
   return false;
 }

@@ -6,75 +6,78 @@ import type { Access } from '../engine/types.ts';
 import { createStore } from '../monitor/store.ts';
 import { clustersIn, membersIn } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
-import type { At, SessionRow, Sessions, SessionsSeen, SessionView } from '../systems/kit/sessions.ts';
+import type { RowMember, SessionMonitor, SessionRow, SessionsState, SessionView } from '../systems/kit/sessions.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { Ground } from './naming.ts';
-import type { Source } from './views.ts';
+import type { SessionContext } from './naming.ts';
+import type { SessionSource } from './views.ts';
 
 const everyMs = 1_000;
 /** Minimum interval between rediscoveries, which run when a member or client may have moved or appeared. */
 const surveyEveryMs = 3_000;
 
-type Means = {
+type SessionsDependencies = {
   /** Discovers the monitored members and their endpoints. */
-  readonly survey: () => Promise<Ground>;
+  readonly survey: () => Promise<SessionContext>;
   /** Returns the latest report, or null if there is none yet. */
   readonly report: () => Report | null;
 };
 /** The open sources, keyed by their access as JSON. Scan progress is kept for as long as the key is unchanged. */
-type Opened = Map<string, { readonly way: Access; readonly source: Source }>;
+type OpenSources = Map<string, { readonly way: Access; readonly source: SessionSource }>;
 
 /** Polls the client sessions of all members for as long as a sessions view is open. */
-export function createSessions({ survey, report }: Means): Sessions {
-  const latest = createStore<SessionsSeen>();
-  let surveyed: Ground | null = null;
+export function createSessions({ survey, report }: SessionsDependencies): SessionMonitor {
+  const latest = createStore<SessionsState>();
+  let surveyed: SessionContext | null = null;
 
-  async function watch(view: SessionView, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+  async function watch(view: SessionView, isPaused: () => boolean, signal: AbortSignal): Promise<void> {
     const { merged, unnamed } = await import('./views.ts');
-    const opened: Opened = new Map();
+    const opened: OpenSources = new Map();
     const close = (): void => {
       for (const { source } of opened.values()) source.close();
     };
     signal.addEventListener('abort', close);
-    let ground: Ground | null = null;
+    let context: SessionContext | null = null;
     let surveyedAt = 0;
-    let lookedFor = '';
+    let surveyedFingerprint = '';
 
-    async function ask(): Promise<SessionsSeen> {
-      if (ground === null) {
-        ground = await survey();
-        surveyed = ground;
+    async function poll(): Promise<SessionsState> {
+      if (context === null) {
+        context = await survey();
+        surveyed = context;
         surveyedAt = performance.now();
-        await follow(opened, view, signal.aborted ? [] : ground.access);
+        await follow(opened, view, signal.aborted ? [] : context.access);
       }
-      const on = ground;
+      const currentContext = context;
       const answers = await Promise.allSettled(
-        [...opened.values()].map(({ way, source }) => source.ask(placeOf(way.member, report()), on)),
+        [...opened.values()].map(({ way, source }) => source.ask(placeOf(way.member, report()), currentContext)),
       );
       const seen = merged(
         answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
         answers.flatMap((answer) => (answer.status === 'rejected' ? [toProblem(answer.reason).message] : [])),
       );
       const running = report()?.containers.filter(({ state }) => state === 'running');
-      const around = `${running?.map(({ name }) => name)} ${unnamed(seen)}`;
-      if (performance.now() - surveyedAt >= surveyEveryMs && (seen.unread.length > 0 || around !== lookedFor)) {
-        lookedFor = around;
-        ground = null;
+      const fingerprint = `${running?.map(({ name }) => name)} ${unnamed(seen)}`;
+      if (
+        performance.now() - surveyedAt >= surveyEveryMs &&
+        (seen.unread.length > 0 || fingerprint !== surveyedFingerprint)
+      ) {
+        surveyedFingerprint = fingerprint;
+        context = null;
       }
       return seen;
     }
 
-    const isWanted = (): boolean => !signal.aborted && (!isHeld() || latest.get() === null);
+    const isWanted = (): boolean => !signal.aborted && (!isPaused() || latest.get() === null);
     while (!signal.aborted) {
       const over = sleep(everyMs, undefined, { signal }).catch(() => {}); // the view was closed
       if (isWanted()) {
-        const seen = await ask().catch((error: unknown) => ({
+        const state = await poll().catch((error: unknown) => ({
           rows: [],
           ...latest.get(),
           unread: [toProblem(error).message],
         }));
-        if (isWanted()) latest.publish(seen);
+        if (isWanted()) latest.publish(state);
       }
       await over;
     }
@@ -89,11 +92,11 @@ export function createSessions({ survey, report }: Means): Sessions {
   }
 
   return {
-    watch(view = 'sessions', isHeld = () => false) {
-      const leaving = new AbortController();
+    watch(view = 'sessions', isPaused = () => false) {
+      const stopping = new AbortController();
       latest.publish(null);
-      void watch(view, isHeld, leaving.signal);
-      return () => leaving.abort();
+      void watch(view, isPaused, stopping.signal);
+      return () => stopping.abort();
     },
     latest,
     async whole(row) {
@@ -108,21 +111,21 @@ export function createSessions({ survey, report }: Means): Sessions {
   };
 }
 
-async function follow(opened: Opened, view: SessionView, access: readonly Access[]): Promise<void> {
-  const { openSource } = await import('./views.ts');
-  const ways = new Map(access.map((way) => [JSON.stringify(way), way]));
+async function follow(opened: OpenSources, view: SessionView, access: readonly Access[]): Promise<void> {
+  const { openSessionSource } = await import('./views.ts');
+  const accessByKey = new Map(access.map((way) => [JSON.stringify(way), way]));
   for (const [key, { source }] of opened) {
-    if (ways.has(key)) continue;
+    if (accessByKey.has(key)) continue;
     source.close();
     opened.delete(key);
   }
-  for (const [key, way] of ways) {
-    const source = opened.has(key) ? null : await openSource(view, way);
+  for (const [key, way] of accessByKey) {
+    const source = opened.has(key) ? null : await openSessionSource(view, way);
     if (source !== null) opened.set(key, { way, source });
   }
 }
 
-function placeOf({ system, name }: Member, report: Report | null): Omit<At, 'key'> {
+function placeOf({ system, name }: Member, report: Report | null): Omit<RowMember, 'key'> {
   const { leader, writes }: System = systems[system];
   const row = report === null ? undefined : membersIn(report, system).find((one) => one.name === name);
   return {

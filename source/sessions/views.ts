@@ -2,49 +2,56 @@ import { isIP } from 'node:net';
 import type { Access } from '../engine/types.ts';
 import { containersByAddress } from '../monitor/clients/names.ts';
 import {
-  type At,
-  keyOf,
-  type PlacedSession,
+  type BlockingTreeSession,
+  type ClientConnectionGroup,
+  type RowMember,
   type Session,
   type SessionRow,
-  type SessionsSeen,
+  type SessionsState,
   type SessionView,
-  type Talk,
+  sessionKeyOf,
 } from '../systems/kit/sessions.ts';
-import type { Open, System } from '../systems/system.ts';
+import type { OpenProbe, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { createNaming, type Ground } from './naming.ts';
-import { inPlace } from './order.ts';
+import { createClientNamer, type SessionContext } from './naming.ts';
+import { toBlockingTree } from './order.ts';
 
-const deadlineMs = 1_000;
+const timeoutMs = 1_000;
 
 /** One member's contribution to a sessions view. */
-export type Part = Omit<SessionsSeen, 'unread' | 'rows'> & { readonly rows?: readonly SessionRow[] };
-export type Source = { ask(at: Omit<At, 'key'>, ground: Ground): Promise<Part>; close(): void };
+export type MemberSessionData = Omit<SessionsState, 'unread' | 'rows'> & { readonly rows?: readonly SessionRow[] };
+export type SessionSource = {
+  ask(at: Omit<RowMember, 'key'>, context: SessionContext): Promise<MemberSessionData>;
+  close(): void;
+};
 
-const placed = <T extends { readonly id: string }>(at: Omit<At, 'key'>, all: readonly T[]): readonly (T & At)[] =>
-  all.map((one) => ({ ...one, ...at, key: keyOf(at, one.id) }));
+const placed = <T extends { readonly id: string }>(
+  at: Omit<RowMember, 'key'>,
+  all: readonly T[],
+): readonly (T & RowMember)[] => all.map((one) => ({ ...one, ...at, key: sessionKeyOf(at, one.id) }));
 
 /** Opens a source that queries a member for only the data of one view. Returns null if the member has no such data. */
-export async function openSource(view: SessionView, way: Access): Promise<Source | null> {
-  const system: System = systems[way.member.system];
+export async function openSessionSource(view: SessionView, access: Access): Promise<SessionSource | null> {
+  const system: System = systems[access.member.system];
   const clients = await system.clients?.();
-  const naming = createNaming(way);
+  const naming = createClientNamer(access);
   const from = <T>(
-    open: Open<T> | undefined,
-    part: (answer: T, ...more: Parameters<Source['ask']>) => Part | Promise<Part>,
-  ): Source | null => {
-    const probe = open?.(way, deadlineMs);
+    open: OpenProbe<T> | undefined,
+    part: (answer: T, ...more: Parameters<SessionSource['ask']>) => MemberSessionData | Promise<MemberSessionData>,
+  ): SessionSource | null => {
+    const probe = open?.(access, timeoutMs);
     return probe
-      ? { ask: async (at, ground) => part(await probe.ask(), at, ground), close: () => probe.close() }
+      ? { ask: async (at, context) => part(await probe.ask(), at, context), close: () => probe.close() }
       : null;
   };
 
   if (view === 'clients' && clients === undefined && system.writes?.through !== undefined) {
     return {
-      async ask(at, ground) {
-        const byClient = [...Map.groupBy(await naming.ofSockets(ground), String)];
-        return { talks: byClient.map(([client, { length }]) => ({ ...talkOf(at, client, []), connections: length })) };
+      async ask(at, context) {
+        const byClient = [...Map.groupBy(await naming.ofSockets(context), String)];
+        return {
+          talks: byClient.map(([client, { length }]) => ({ ...summarizeClient(at, client, []), connections: length })),
+        };
       },
       close() {},
     };
@@ -52,11 +59,13 @@ export async function openSource(view: SessionView, way: Access): Promise<Source
   switch (view) {
     case 'sessions':
     case 'clients':
-      return from(clients?.sessions, async (sessions, at, ground) => {
-        const clientOf = await naming.ofSessions(sessions, ground);
+      return from(clients?.sessions, async (sessions, at, context) => {
+        const clientOf = await naming.ofSessions(sessions, context);
         const rows = sessions.map((one) => rowOf(one, at, clientOf(one)));
         if (view === 'sessions') return { rows };
-        return { talks: [...Map.groupBy(rows, ({ client }) => client)].map(([client, of]) => talkOf(at, client, of)) };
+        return {
+          talks: [...Map.groupBy(rows, ({ client }) => client)].map(([client, of]) => summarizeClient(at, client, of)),
+        };
       });
     case 'slow':
       return from(clients?.slow, (slow, at, { containers }) => {
@@ -76,8 +85,8 @@ export async function openSource(view: SessionView, way: Access): Promise<Source
 }
 
 /** Lists every field, including the tree position: V8 makes a slow dictionary object if this many are spread or added. */
-const rowOf = (one: Session, at: Omit<At, 'key'>, client: string): Required<PlacedSession> => ({
-  key: keyOf(at, one.id),
+const rowOf = (one: Session, at: Omit<RowMember, 'key'>, client: string): Required<BlockingTreeSession> => ({
+  key: sessionKeyOf(at, one.id),
   client,
   system: at.system,
   member: at.member,
@@ -101,11 +110,15 @@ const rowOf = (one: Session, at: Omit<At, 'key'>, client: string): Required<Plac
   holdsUp: 0,
 });
 
-function talkOf(at: Omit<At, 'key'>, client: string, sessions: readonly SessionRow[]): Talk {
+function summarizeClient(
+  at: Omit<RowMember, 'key'>,
+  client: string,
+  sessions: readonly SessionRow[],
+): ClientConnectionGroup {
   const states = Map.groupBy(sessions, ({ state, blockedBy }) => (blockedBy.length > 0 ? 'held up' : state));
   return {
     ...at,
-    key: keyOf(at, client),
+    key: sessionKeyOf(at, client),
     client,
     connections: sessions.length,
     states: [...states].sort(([a], [b]) => (a < b ? -1 : 1)).map(([state, { length }]) => `${length} ${state}`),
@@ -115,8 +128,8 @@ function talkOf(at: Omit<At, 'key'>, client: string, sessions: readonly SessionR
 }
 
 /** Merges the results of all members and sorts each list. */
-export const merged = (parts: readonly Part[], unread: readonly string[]): SessionsSeen => ({
-  rows: inPlace(parts.flatMap(({ rows = [] }) => rows)),
+export const merged = (parts: readonly MemberSessionData[], unread: readonly string[]): SessionsState => ({
+  rows: toBlockingTree(parts.flatMap(({ rows = [] }) => rows)),
   talks: parts.flatMap(({ talks = [] }) => talks).sort((a, b) => a.client.localeCompare(b.client, 'en')),
   slow: parts.flatMap(({ slow = [] }) => slow).sort((a, b) => b.at - a.at),
   refusals: parts.flatMap(({ refusals = [] }) => refusals),
@@ -126,7 +139,7 @@ export const merged = (parts: readonly Part[], unread: readonly string[]): Sessi
 });
 
 /** Returns the client addresses that have no name. Each may belong to a container started since the last discovery. */
-export const unnamed = ({ rows, talks = [], slow = [] }: SessionsSeen): string =>
+export const unnamed = ({ rows, talks = [], slow = [] }: SessionsState): string =>
   [...new Set([...rows, ...talks, ...slow].map(({ client }) => client))]
     .filter((client) => isIP(client) > 0)
     .sort()

@@ -1,12 +1,12 @@
 import type { StackEvent } from '../base/events.ts';
 
 /** The longest time that an action can take to reach a container. */
-const longestMs = 600_000;
+const maxActionMs = 600_000;
 /** The effects of an action may be reported up to this long after it ends. */
-const echoMs = 1_000;
+const reportingDelayMs = 1_000;
 
 /** Whether the event is paws-top's announcement that an action is about to run. */
-const isAnnounced = ({ source, mark, by }: StackEvent): boolean =>
+const isAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
   source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
 
 /**
@@ -14,14 +14,14 @@ const isAnnounced = ({ source, mark, by }: StackEvent): boolean =>
  * message starts with the announcement: `restart redis2: …`, `restart redis2 failed: …`, `change of profile to full is
  * over`.
  */
-export const isOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>
-  isAnnounced(event) &&
+export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>
+  isAnnouncement(event) &&
   log.some(
     ({ id, source, mark, text, at: endedAt }) =>
       id > event.id &&
       source === 'paws-top' &&
       mark !== 'cause' &&
-      endedAt + echoMs < at &&
+      endedAt + reportingDelayMs < at &&
       text.startsWith(event.text),
   );
 
@@ -29,9 +29,9 @@ export const isOver = (event: StackEvent, log: readonly StackEvent[], at: number
 export function announcedBy(log: readonly StackEvent[], subject: string | null, at: number): string | null {
   for (let index = log.length - 1; index >= 0; index -= 1) {
     const event = log[index];
-    if (event === undefined || Math.abs(at - event.seenAt) > longestMs) return null;
+    if (event === undefined || Math.abs(at - event.seenAt) > maxActionMs) return null;
     const concerns = event.subject === subject || event.subject === null;
-    if (concerns && isAnnounced(event) && !isOver(event, log, at)) return event.by;
+    if (concerns && isAnnouncement(event) && !isAnnouncedActionOver(event, log, at)) return event.by;
   }
   return null;
 }

@@ -1,21 +1,21 @@
 import { list, plural } from '../base/format.ts';
-import type { System as Name } from '../base/topology.ts';
+import type { SystemName as Name } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
-import { type Reports, systems } from '../systems/systems.ts';
+import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import type { ClusterReport, Report } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
-type Row<Kind extends Name> = Reports[Kind]['members'][number];
+type Row<Kind extends Name> = ReportsBySystem[Kind]['members'][number];
 
 /** Returns a system's clusters. If there is only one, its name is ''. */
 export function clustersIn<Kind extends Name>(
   report: Report,
   system: Kind,
-): readonly { readonly name: string; readonly report: Reports[Kind] }[] {
+): readonly { readonly name: string; readonly report: ReportsBySystem[Kind] }[] {
   const several = (report.clusters ?? []).filter((cluster) => cluster.system === system);
   const all = several.length > 0 ? several : [report[system] ?? null].filter((only) => only !== null);
-  return all.map((one) => ({ name: 'name' in one ? one.name : '', report: one as unknown as Reports[Kind] }));
+  return all.map((one) => ({ name: 'name' in one ? one.name : '', report: one as unknown as ReportsBySystem[Kind] }));
 }
 
 /** Returns the members of all of a system's clusters, each once, although a Sentinel may monitor several clusters. */
@@ -28,7 +28,10 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
  * Returns an error message if a change is ambiguous because there are several clusters, each with its own leader and
  * tolerance; otherwise null. `of` lists the systems to be changed (default: all).
  */
-export function whichCluster({ clusters = [] }: Report, of: readonly (string | null)[] = systemNames): string | null {
+export function ambiguousClusterMessage(
+  { clusters = [] }: Report,
+  of: readonly (string | null)[] = systemNames,
+): string | null {
   const concerned = systemNames.flatMap((name) =>
     of.includes(name) ? [name, ...((systems[name] as System).standsOn ?? [])] : [],
   );
@@ -39,14 +42,17 @@ export function whichCluster({ clusters = [] }: Report, of: readonly (string | n
 }
 
 /** Describes the stack's size in containers, or in members if they are known only by address and have no containers. */
-export function amountOf(report: Report): string {
+export function describeStackSize(report: Report): string {
   const members = systemNames.reduce((sum, system) => sum + (report[system]?.members.length ?? 0), 0);
   const { length } = report.containers;
   return length === 0 && members > 0 ? plural(members, 'member') : plural(length, 'container');
 }
 
 /** Narrows a report to one cluster. Systems that share its clustering keep their matching cluster (its Sentinels) or none. */
-export function inCluster(report: Report, { system, name }: Pick<ClusterReport, 'system' | 'name'>): Report {
+export function narrowReportToCluster(
+  report: Report,
+  { system, name }: Pick<ClusterReport, 'system' | 'name'>,
+): Report {
   const { clusters = [], ...rest } = report;
   const divide = (kind: Name) => (systems[kind] as System).clusters;
   const alike = systemNames.filter((other) => divide(other) === divide(system));
@@ -58,7 +64,7 @@ export function inCluster(report: Report, { system, name }: Pick<ClusterReport, 
  * Narrows a snapshot to the named cluster, its dependencies, and the systems that do not have several clusters. Returns
  * null if no cluster has that name.
  */
-export function onlyCluster(snapshot: Snapshot, name: string): Snapshot | null {
+export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snapshot | null {
   const several = systemNames.flatMap((system) => {
     const clusters = (systems[system] as System).clusters?.(snapshot) ?? [];
     const meant = clusters.find((cluster) => cluster.name === name && name !== '');
@@ -70,15 +76,18 @@ export function onlyCluster(snapshot: Snapshot, name: string): Snapshot | null {
   const bases = new Set(meant.flatMap(({ system }) => (systems[system] as System).standsOn ?? []));
   const others = several.filter((one) => one.meant === undefined && !bases.has(one.system));
   const without = { ...snapshot, ...Object.fromEntries(others.map(({ system }) => [system, null])) };
-  const kept = meant.reduce<Snapshot>((all, one) => meet(all, one.meant?.snapshot ?? all), without);
-  const containersOf = (seen: Snapshot) =>
-    new Set(systemNames.flatMap((system) => (seen[system] ?? []).map(({ container }) => container)));
+  const kept = meant.reduce<Snapshot>((all, one) => intersectMembers(all, one.meant?.snapshot ?? all), without);
+  const containersOf = (source: Snapshot) =>
+    new Set(systemNames.flatMap((system) => (source[system] ?? []).map(({ container }) => container)));
   const [here, before] = [containersOf(kept), containersOf(snapshot)];
-  return { ...kept, containers: snapshot.containers.filter((box) => here.has(box.name) || !before.has(box.name)) };
+  return {
+    ...kept,
+    containers: snapshot.containers.filter((container) => here.has(container.name) || !before.has(container.name)),
+  };
 }
 
 /** Keeps only the members that are in both snapshots. */
-const meet = (one: Snapshot, other: Snapshot): Snapshot =>
+const intersectMembers = (one: Snapshot, other: Snapshot): Snapshot =>
   ({
     ...other,
     ...Object.fromEntries(

@@ -1,88 +1,92 @@
-import { list, plain } from '../base/format.ts';
-import { because } from '../base/member-reasons.ts';
-import { containerTrouble, rowError } from '../base/presence.ts';
+import { list, sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
+import { describeContainerProblem, rowError } from '../base/presence.ts';
 import { displayName } from '../base/replicas.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { ContainerRow, Reason } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
-type Box = Snapshot['containers'][number];
+type SnapshotContainer = Snapshot['containers'][number];
 
 /** Returns a row for each container, and verdict reasons for the containers that are not members of any system. */
 export function assessContainers(snapshot: Snapshot): { rows: readonly ContainerRow[]; reasons: readonly Reason[] } {
   const members = new Set(systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.container)));
-  const others = snapshot.containers.filter((box) => !members.has(box.name));
+  const others = snapshot.containers.filter((container) => !members.has(container.name));
   return {
-    rows: snapshot.containers.map((box) => row(box, snapshot.at)),
+    rows: snapshot.containers.map((container) => row(container, snapshot.at)),
     reasons: [...reasonsOf(others), ...noticesOf(snapshot.containers)],
   };
 }
 
 /** Reports each distinct notice once, with the containers that it prevents from running. */
-const noticesOf = (boxes: readonly Box[]): readonly Reason[] =>
-  [...Map.groupBy(boxes, ({ notice }) => notice?.text).values()].flatMap((group) => {
+const noticesOf = (containers: readonly SnapshotContainer[]): readonly Reason[] =>
+  [...Map.groupBy(containers, ({ notice }) => notice?.text).values()].flatMap((group) => {
     const notice = group[0]?.notice;
     if (notice === undefined) return [];
-    const whose = notice.level === 'degraded' ? ` (${list(group.map(labelOf))})` : '';
-    return because('containers', notice.level, null, `${plain(notice.text)}${whose}`);
+    const affected = notice.level === 'degraded' ? ` (${list(group.map(containerLabelOf))})` : '';
+    return createReason('containers', notice.level, null, `${sanitizeLine(notice.text)}${affected}`);
   });
 
 /** Returns a container's display name: its replica name, service, container name or short ID. */
-export const labelOf = (box: Pick<Box, 'service' | 'replica' | 'name' | 'id'>): string =>
-  plain(displayName(box)) || plain(box.name) || box.id.slice(0, 12) || 'a container without a name';
+export const containerLabelOf = (container: Pick<SnapshotContainer, 'service' | 'replica' | 'name' | 'id'>): string =>
+  sanitizeLine(displayName(container)) ||
+  sanitizeLine(container.name) ||
+  container.id.slice(0, 12) ||
+  'a container without a name';
 
 /** Returns the reasons for unhealthy containers. More than three with the same problem share one reason. */
-function reasonsOf(boxes: readonly Box[]): readonly Reason[] {
-  const troubles = Map.groupBy(
-    boxes.flatMap((box) => {
-      const what = troubleOf(box);
-      return what === null ? [] : [{ label: labelOf(box), what }];
+function reasonsOf(containers: readonly SnapshotContainer[]): readonly Reason[] {
+  const byProblem = Map.groupBy(
+    containers.flatMap((container) => {
+      const what = describeProblem(container);
+      return what === null ? [] : [{ label: containerLabelOf(container), what }];
     }),
     ({ what }) => what,
   );
-  return [...troubles].flatMap(([what, group]) => {
+  return [...byProblem].flatMap(([what, group]) => {
     const labels = group.map(({ label }) => label);
-    if (labels.length <= 3) return labels.map((label) => because('containers', 'degraded', label, `${label} ${what}`));
-    return [because('containers', 'degraded', null, `${labels.length} containers, ${list(labels)}: each ${what}`)];
+    if (labels.length <= 3)
+      return labels.map((label) => createReason('containers', 'degraded', label, `${label} ${what}`));
+    return [createReason('containers', 'degraded', null, `${labels.length} containers, ${list(labels)}: each ${what}`)];
   });
 }
 
 /** Describes a container's problem, or returns null. Exit code 0 is fine for a one-shot container but not for the application. */
-function troubleOf(box: Box): string | null {
-  if (box.state === 'running') {
-    if (box.health === 'unhealthy') return 'runs, but its health check fails';
-    return box.health === 'starting' ? 'is starting' : null;
+function describeProblem(container: SnapshotContainer): string | null {
+  if (container.state === 'running') {
+    if (container.health === 'unhealthy') return 'runs, but its health check fails';
+    return container.health === 'starting' ? 'is starting' : null;
   }
-  if (box.state === 'exited' && box.exitCode === 0 && box.role === null) return null;
-  return containerTrouble(box);
+  if (container.state === 'exited' && container.exitCode === 0 && container.role === null) return null;
+  return describeContainerProblem(container);
 }
 
-function row(box: Box, now: number): ContainerRow {
-  const runs = box.state === 'running' || box.state === 'paused';
-  const status = runs ? box.usage.status : 'absent';
-  const usage = status === 'ok' || status === 'stale' ? box.usage.value : null;
-  const error = rowError({ ...box.usage, status }, box, now);
+function row(container: SnapshotContainer, now: number): ContainerRow {
+  const isRunning = container.state === 'running' || container.state === 'paused';
+  const status = isRunning ? container.usage.status : 'absent';
+  const usage = status === 'ok' || status === 'stale' ? container.usage.value : null;
+  const error = rowError({ ...container.usage, status }, container, now);
   return {
-    name: box.name,
-    service: box.service,
-    ...(box.replica === undefined ? {} : { replica: box.replica }),
-    ...(box.host === undefined ? {} : { host: box.host }),
-    id: box.id,
-    image: box.image,
-    role: box.role,
-    state: box.state,
-    health: box.health,
-    exitCode: box.exitCode,
+    name: container.name,
+    service: container.service,
+    ...(container.replica === undefined ? {} : { replica: container.replica }),
+    ...(container.host === undefined ? {} : { host: container.host }),
+    id: container.id,
+    image: container.image,
+    role: container.role,
+    state: container.state,
+    health: container.health,
+    exitCode: container.exitCode,
     cpuPercent: usage?.cpuPercent ?? null,
     memoryBytes: usage?.memoryBytes ?? null,
-    memoryLimitBytes: box.memoryLimitBytes,
+    memoryLimitBytes: container.memoryLimitBytes,
     receivedBytesPerSecond: usage?.receivedBytesPerSecond ?? null,
     sentBytesPerSecond: usage?.sentBytesPerSecond ?? null,
-    restarts: box.restarts,
-    startedAt: runs ? box.startedAt : null,
-    uptimeMs: box.startedAt === null || !runs ? null : Math.max(0, now - box.startedAt),
+    restarts: container.restarts,
+    startedAt: isRunning ? container.startedAt : null,
+    uptimeMs: container.startedAt === null || !isRunning ? null : Math.max(0, now - container.startedAt),
     reading: status,
-    ageMs: box.usage.at === null ? null : Math.max(0, now - box.usage.at),
+    ageMs: container.usage.at === null ? null : Math.max(0, now - container.usage.at),
     ...(error === null ? {} : { error }),
   };
 }

@@ -1,5 +1,5 @@
-import { duration, list, plain } from '../base/format.ts';
-import { because } from '../base/member-reasons.ts';
+import { duration, list, sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
 import { byName } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
@@ -18,26 +18,26 @@ export function withHosts(report: Report, { engine }: Snapshot): Report {
     const problem = views.get(name)?.problem ?? null;
     const own = new Set(report.containers.flatMap((row) => (row.host === name ? row.name : [])));
     const state = problem === null ? engine.state : 'reconnecting';
-    const mayLose = state === 'connected' && isSpare(own, report);
+    const mayLose = state === 'connected' && canLoseContainers(own, report);
     return { name, state, ...(problem === null ? {} : { error: problem.message }), containers: own.size, mayLose };
   });
   return { ...report, hosts: hosts.sort(byName) };
 }
 
 /** Whether losing these containers stays within every cluster's tolerance. For proxies, one survivor is enough. */
-const isSpare = (containers: ReadonlySet<string>, report: Report): boolean =>
+const canLoseContainers = (containers: ReadonlySet<string>, report: Report): boolean =>
   systemNames.every((system) =>
     clustersIn(report, system).every(({ report: part }) => {
       const working = (part.members as readonly RowReading[]).filter(({ reading }) => reading !== 'absent');
-      const there = working.filter(({ container }) => containers.has(container)).length;
-      return there === 0 || there <= ((systems[system] as System).canLose?.(part) ?? working.length - 1);
+      const affected = working.filter(({ container }) => containers.has(container)).length;
+      return affected === 0 || affected <= ((systems[system] as System).canLose?.(part) ?? working.length - 1);
     }),
   );
 
 /** Describes which hosts the stack can lose, e.g. `may lose host b`. Returns null if there is only one host. */
-export function hostTolerance({ hosts }: Report): string | null {
+export function describeHostTolerance({ hosts }: Report): string | null {
   if (hosts === undefined) return null;
-  const spare = hosts.flatMap(({ name, mayLose }) => (mayLose ? plain(name) : []));
+  const spare = hosts.flatMap(({ name, mayLose }) => (mayLose ? sanitizeLine(name) : []));
   if (spare.length === hosts.length) return 'may lose any one host';
   return spare.length === 0 ? 'may lose no host' : `may lose host ${list(spare).replace(' and ', ' or ')}`;
 }
@@ -47,13 +47,18 @@ export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
   (engine.hosts ?? []).flatMap(({ name, since, problem }) => {
     if (problem === null) return [];
     const silent = duration(Math.max(0, at - since));
-    return because('engine', 'unknown', null, plain(`host ${name} has not answered for ${silent}: ${problem.message}`));
+    return createReason(
+      'engine',
+      'unknown',
+      null,
+      sanitizeLine(`host ${name} has not answered for ${silent}: ${problem.message}`),
+    );
   });
 
 export const hostDifferences = (previous: Report, next: Report): readonly Difference[] =>
   (previous.engine.state === next.engine.state ? (next.hosts ?? []) : []).flatMap(({ name, state, error = '' }) => {
     if ((previous.hosts?.find((host) => host.name === name)?.state ?? state) === state) return [];
     const back = state === 'connected';
-    const text = plain(back ? `host ${name} answers again` : `host ${name} lost: ${error}`);
+    const text = sanitizeLine(back ? `host ${name} answers again` : `host ${name} lost: ${error}`);
     return { source: 'docker', system: 'engine', subject: null, level: back ? 'good' : 'bad', text };
   });

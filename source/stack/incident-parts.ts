@@ -1,65 +1,65 @@
 import type { StackEvent } from '../base/events.ts';
-import { withOutageDated } from './incident-outage.ts';
-import type { Sign } from './incident-signs.ts';
+import { withOutageStart } from './incident-outage.ts';
+import type { IncidentSignal } from './incident-signs.ts';
 import type { Incident } from './incidents.ts';
-import { isServed } from './parts.ts';
+import { hasExternalElector } from './parts.ts';
 
 /** An event that is reported late can move the start of an incident back by at most this much, in ms. */
-export const reachMs = 5_000;
+export const incidentLookbackMs = 5_000;
 /** An event this long after an incident's start can still be its cause, because stopping a container takes time, in ms. */
 const lateCauseMs = 10_000;
 /** A cause in the system itself, this soon after the start, replaces a cause attributed to a dependency, in ms. */
 const ownCauseMs = 2_000;
 
-const mostEvents = 500;
-const mostMembers = 50;
+const maxEvents = 500;
+const maxMembers = 50;
 
 /** Returns the incident with one more event applied. `floor` is the earliest allowed start of the incident, in epoch ms. */
-export function absorbed(
+export function addIncidentEvent(
   incident: Incident,
   event: StackEvent,
-  sign: Sign,
+  sign: IncidentSignal,
   floor: number,
   log: readonly StackEvent[],
 ): Incident {
   const began = beganAt(incident, event, sign, floor);
-  const noted = {
-    ...moved(incident, began),
-    events: incident.events.length < mostEvents ? [...incident.events, event.id] : incident.events,
+  const updated = {
+    ...withStart(incident, began),
+    events: incident.events.length < maxEvents ? [...incident.events, event.id] : incident.events,
     affected: withMember(incident.affected, sign.member),
     ...(sign.proof && sign.taken === false ? { proven: true as const } : {}),
     ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
   };
-  const caused = sign.cause && isBetter(incident, event, began < incident.from) ? causeOf(event) : noted.cause;
-  const next = taken(marked({ ...noted, cause: caused }, event.at, sign), event.at, sign);
+  const caused = sign.cause && isBetterCause(incident, event, began < incident.from) ? causeOf(event) : updated.cause;
+  const next = updateOutage(withElectionPhases({ ...updated, cause: caused }, event.at, sign), event.at, sign);
   const mayDateOutage = sign.cause || sign.detected || sign.taken === false;
-  return mayDateOutage && incident.events.length < mostEvents ? withOutageDated(next, log) : next;
+  return mayDateOutage && incident.events.length < maxEvents ? withOutageStart(next, log) : next;
 }
 
 /** Closes an incident. A system that accepts writes and had no outage counts as writable throughout. */
-export function closed(incident: Incident, at: number): Incident {
+export function closeIncident(incident: Incident, at: number): Incident {
   const to = Math.max(incident.from, at);
-  const ended = incident.outageSince === null ? incident : backAt(incident, incident.outageSince, to);
+  const ended = incident.outageSince === null ? incident : endOutage(incident, incident.outageSince, to);
   const { phases, outageMs, system } = ended;
   const writableMs = outageMs === 0 ? 0 : phases.writableMs;
   // If no elector (such as a Sentinel) reported the election, use the time at which the system became writable again.
-  const electedMs = phases.electedMs ?? (isServed(system) && outageMs !== 0 ? writableMs : null);
+  const electedMs = phases.electedMs ?? (hasExternalElector(system) && outageMs !== 0 ? writableMs : null);
   return { ...ended, to, phases: { ...phases, electedMs, writableMs, redundantMs: to - incident.from } };
 }
 
 export const causeOf = ({ text, by }: StackEvent): NonNullable<Incident['cause']> => ({
-  text: by?.startsWith('action') ? `planned: ${bare(text)}` : bare(text),
+  text: by?.startsWith('action') ? `planned: ${stripTrailingParentheses(text)}` : stripTrailingParentheses(text),
   by,
 });
 
 /** Strips a trailing parenthesis: `patroni1 killed (exit 137)` → `patroni1 killed`. */
-export const bare = (text: string): string => text.replace(/ \([^()]*\)$/, '');
+export const stripTrailingParentheses = (text: string): string => text.replace(/ \([^()]*\)$/, '');
 
-function beganAt({ from }: Incident, { at }: StackEvent, { trouble }: Sign, floor: number): number {
-  return trouble && at < from && from - at <= reachMs ? Math.max(floor, at) : from;
+function beganAt({ from }: Incident, { at }: StackEvent, { trouble }: IncidentSignal, floor: number): number {
+  return trouble && at < from && from - at <= incidentLookbackMs ? Math.max(floor, at) : from;
 }
 
-function moved(incident: Incident, from: number): Incident {
+function withStart(incident: Incident, from: number): Incident {
   const by = incident.from - from;
   if (by === 0) return incident;
   const { detectedMs, electedMs, writableMs, redundantMs } = incident.phases;
@@ -73,16 +73,16 @@ function moved(incident: Incident, from: number): Incident {
   return { ...incident, from, phases };
 }
 
-function isBetter({ cause, from }: Incident, { at }: StackEvent, earlier: boolean): boolean {
+function isBetterCause({ cause, from }: Incident, { at }: StackEvent, earlier: boolean): boolean {
   if (cause === null) return at - from <= lateCauseMs;
   return earlier || (cause.system !== undefined && at - from <= ownCauseMs);
 }
 
 function withMember(names: readonly string[], member: string | null): readonly string[] {
-  return member === null || names.includes(member) || names.length >= mostMembers ? names : [...names, member];
+  return member === null || names.includes(member) || names.length >= maxMembers ? names : [...names, member];
 }
 
-function marked(incident: Incident, at: number, { detected, elected }: Sign): Incident {
+function withElectionPhases(incident: Incident, at: number, { detected, elected }: IncidentSignal): Incident {
   if (!detected && !elected) return incident;
   const { phases, from } = incident;
   const ms = Math.max(0, at - from);
@@ -92,18 +92,18 @@ function marked(incident: Incident, at: number, { detected, elected }: Sign): In
 }
 
 /** Starts the outage when the system stops accepting writes, and ends it when the system accepts them again. */
-function taken(incident: Incident, at: number, sign: Sign): Incident {
+function updateOutage(incident: Incident, at: number, sign: IncidentSignal): Incident {
   const { outageSince, outageMs, from } = incident;
   if (sign.taken === null || outageMs === null) return incident;
   if (sign.taken) {
-    return outageSince === null || (incident.proven && !sign.proof) ? incident : backAt(incident, outageSince, at);
+    return outageSince === null || (incident.proven && !sign.proof) ? incident : endOutage(incident, outageSince, at);
   }
   // This detection is about the old master; a new master may have taken over already, so do not start a second outage.
   if (outageSince !== null || (sign.detected && outageMs > 0)) return incident;
   return { ...incident, outageSince: Math.max(from, at) };
 }
 
-function backAt(incident: Incident, since: number, at: number): Incident {
+function endOutage(incident: Incident, since: number, at: number): Incident {
   const { outageMs, phases, from } = incident;
   const end = Math.max(since, at);
   const longest = end - since >= (outageMs ?? 0);

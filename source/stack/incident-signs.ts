@@ -1,12 +1,12 @@
-import type { Fact, Part, StackEvent } from '../base/events.ts';
-import type { Meaning } from '../systems/system.ts';
-import { systemCalled } from '../systems/systems.ts';
+import type { Fact, StackComponent, StackEvent } from '../base/events.ts';
+import type { FactMeaning } from '../systems/system.ts';
+import { systemByName } from '../systems/systems.ts';
 import type { Level } from './report.ts';
 
 /** The meaning of an event for incident tracking. */
-export type Sign = {
+export type IncidentSignal = {
   /** The component that the event is about; null if it is about no particular component. */
-  readonly part: Part | null;
+  readonly part: StackComponent | null;
   /** The component's verdict if the event reports one, otherwise null. */
   readonly level: Level | null;
   /** The event can cause an incident. */
@@ -24,34 +24,34 @@ export type Sign = {
   readonly member: string | null;
 };
 
-const verdictOf = 'verdict.';
+const verdictTopicPrefix = 'verdict.';
 
 /** Classifies an event by its mark and fact. The component is the one that the event names, or else the event's source. */
-export function signOf(event: StackEvent): Sign {
+export function incidentSignalOf(event: StackEvent): IncidentSignal {
   const { fact, mark, level, subject } = event;
   const topic = fact?.topic ?? '';
-  const part = partOf(event);
-  if (topic === 'verdict' || topic.startsWith(verdictOf)) {
+  const part = componentOf(event);
+  if (topic === 'verdict' || topic.startsWith(verdictTopicPrefix)) {
     // A component that was removed from the stack has no verdict and counts as ok.
     const judged = topic === 'verdict' ? null : ((fact?.value ?? 'ok') as Level);
-    return { ...nothing, part, level: judged };
+    return { ...emptySignal, part, level: judged };
   }
-  const says = saysOf(event);
-  const elected = mark === 'elected' || says.elected === true;
+  const meaning = factMeaningOf(event);
+  const elected = mark === 'elected' || meaning.elected === true;
   const trouble = mark === 'cause' || level === 'bad' || level === 'warning';
   return {
     part,
     level: null,
     cause: mark === 'cause',
     trouble,
-    detected: mark === 'detected' || says.detected === true,
+    detected: mark === 'detected' || meaning.detected === true,
     elected,
-    taken: says.taken ?? null,
+    taken: meaning.taken ?? null,
     proof: event.source === 'paws-top' && topic.endsWith('.writable'),
     member: trouble || elected ? subject : null,
   };
 }
-const nothing: Sign = {
+const emptySignal: IncidentSignal = {
   part: null,
   level: null,
   cause: false,
@@ -63,18 +63,18 @@ const nothing: Sign = {
   member: null,
 };
 
-function partOf(event: StackEvent): Part | null {
+function componentOf(event: StackEvent): StackComponent | null {
   const { system, source, fact } = event;
   const topic = fact?.topic ?? '';
-  if (topic.startsWith(verdictOf)) return topic.slice(verdictOf.length) as Part;
-  const { of = system } = saysOf(event);
+  if (topic.startsWith(verdictTopicPrefix)) return topic.slice(verdictTopicPrefix.length) as StackComponent;
+  const { of = system } = factMeaningOf(event);
   if (of !== undefined) return of;
   return source === 'docker' || source === 'paws-top' ? null : source;
 }
 
 /** Asks the system to interpret the event's fact. A topic begins with the name of its system. */
-const saysOf = ({ fact }: StackEvent): Meaning =>
-  fact === null ? {} : (systemCalled(fact.topic.split('.')[0] ?? '')?.means?.(ofSystem(fact)) ?? {});
+const factMeaningOf = ({ fact }: StackEvent): FactMeaning =>
+  fact === null ? {} : (systemByName(fact.topic.split('.')[0] ?? '')?.means?.(withoutClusterSuffix(fact)) ?? {});
 
 /** Removes the `@cluster` suffix that a topic has when the system has several clusters. */
-const ofSystem = ({ topic, value }: Fact): Fact => ({ topic: topic.replace(/@.*$/s, ''), value });
+const withoutClusterSuffix = ({ topic, value }: Fact): Fact => ({ topic: topic.replace(/@.*$/s, ''), value });

@@ -1,52 +1,55 @@
-import type { Part } from '../base/events.ts';
+import type { StackComponent } from '../base/events.ts';
 import type { Incident } from './incidents.ts';
-import { takerOf, takesWrites } from './parts.ts';
+import { isWriteTarget, writerRoleOf } from './parts.ts';
 
 /**
  * Formats an incident as one line, without its start time: `patroni1 killed by drill patroni-leader-kill → 20.6 s
  * without a writable primary → redundant after 31.2 s`. For an ongoing incident, the line states what has not recovered
  * yet.
  */
-export function incidentText(incident: Incident): string {
+export function formatIncident(incident: Incident): string {
   const { system, outageMs, outageSince, to, open, lostMs } = incident;
-  const taker = takerOf(system);
+  const writerRole = writerRoleOf(system);
   const outage =
-    taker === null || (outageMs === 0 && outageSince === null)
+    writerRole === null || (outageMs === 0 && outageSince === null)
       ? []
       : outageSince !== null
-        ? [`no ${taker} since ${timeOf(outageSince)}`]
-        : [`${span(outageMs ?? 0)} without a ${taker}`];
+        ? [`no ${writerRole} since ${timeOf(outageSince)}`]
+        : [`${formatTimeSpan(outageMs ?? 0)} without a ${writerRole}`];
   const end =
     to === null
       ? outageSince !== null
         ? []
-        : [`${open.length > 1 ? open.join(' and ') : system} not ${missing(system)} yet`]
-      : [`${missing(system)} after ${span(to - incident.from)}`];
+        : [`${open.length > 1 ? open.join(' and ') : system} not ${recoveredLabel(system)} yet`]
+      : [`${recoveredLabel(system)} after ${formatTimeSpan(to - incident.from)}`];
   const lost =
-    lostMs === undefined ? [] : [lostMs === 0 ? 'no acknowledged write lost' : `the writes of ${span(lostMs)} lost`];
-  return [beginningOf(incident), ...outage, ...lost, ...end].join(' → ');
+    lostMs === undefined
+      ? []
+      : [lostMs === 0 ? 'no acknowledged write lost' : `the writes of ${formatTimeSpan(lostMs)} lost`];
+  return [formatCause(incident), ...outage, ...lost, ...end].join(' → ');
 }
 
 /** Formats an incident for narrow spaces: `patroni1 killed · 20.6 s out · ok after 31.2 s`. */
-export function incidentBrief(incident: Incident): string {
+export function formatIncidentBrief(incident: Incident): string {
   const { cause, sign, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
-  const outage = outageMs === null || (outageMs === 0 && outageSince === null) ? [] : [outOf(outageMs, outageSince)];
-  const end = to === null ? 'not ok yet' : `ok after ${span(to - from)}`;
-  const lost = lostMs === 0 ? [] : [`writes of ${span(lostMs)} lost`];
+  const outage =
+    outageMs === null || (outageMs === 0 && outageSince === null) ? [] : [formatOutage(outageMs, outageSince)];
+  const end = to === null ? 'not ok yet' : `ok after ${formatTimeSpan(to - from)}`;
+  const lost = lostMs === 0 ? [] : [`writes of ${formatTimeSpan(lostMs)} lost`];
   return [cause?.text ?? sign ?? `${system} not ok`, ...outage, ...lost, end].join(' · ');
 }
-const outOf = (outageMs: number, since: number | null): string =>
-  since === null ? `${span(outageMs)} out` : `out since ${timeOf(since)}`;
+const formatOutage = (outageMs: number, since: number | null): string =>
+  since === null ? `${formatTimeSpan(outageMs)} out` : `out since ${timeOf(since)}`;
 
-function beginningOf({ cause, sign, system }: Incident): string {
+function formatCause({ cause, sign, system }: Incident): string {
   if (cause === null) return sign ?? `${system} not ok`;
   return cause.by === null || cause.by.startsWith('action') ? cause.text : `${cause.text} by ${cause.by}`;
 }
 
-const missing = (system: Part): string => (takesWrites(system) ? 'redundant' : 'ok');
+const recoveredLabel = (system: StackComponent): string => (isWriteTarget(system) ? 'redundant' : 'ok');
 
 /** Formats a duration: `850 ms`, `20.6 s`, `31 s`, `4 min 5 s`, `2 h 10 min`. */
-export function span(ms: number): string {
+export function formatTimeSpan(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   const seconds = Math.round(ms / 100) / 10;
   if (seconds < 60) return `${seconds} s`;

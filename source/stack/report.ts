@@ -1,13 +1,13 @@
 import type { ReadingStatus } from '../base/reading.ts';
-import type { ContainerState, Health, System, Via } from '../base/topology.ts';
-import type { BySystem, Reports } from '../systems/systems.ts';
-import type { Stranded, Unhealed } from './snapshot.ts';
+import type { ContainerState, Health, SystemName, Via } from '../base/topology.ts';
+import type { BySystem, ReportsBySystem } from '../systems/systems.ts';
+import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 
 /** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
 
 export type Reason = {
-  readonly system: System | 'containers' | 'engine';
+  readonly system: SystemName | 'containers' | 'engine';
   readonly member?: string;
   /** The cluster name, if the system has several clusters. */
   readonly cluster?: string;
@@ -38,7 +38,7 @@ export type ContainerRow = {
   readonly host?: string;
   readonly id: string;
   readonly image: string;
-  readonly role: System | 'backend' | null;
+  readonly role: SystemName | 'backend' | null;
   readonly state: ContainerState;
   readonly health: Health;
   readonly exitCode: number | null;
@@ -167,8 +167,8 @@ export type SentinelReport = {
 
 /** The report of one of a system's several clusters. The system's own key has the same shape, for the first cluster. */
 export type ClusterReport = {
-  readonly [Kind in System]: { readonly system: Kind; readonly name: string } & Reports[Kind];
-}[System];
+  readonly [Kind in SystemName]: { readonly system: Kind; readonly name: string } & ReportsBySystem[Kind];
+}[SystemName];
 
 export type HostRow = {
   readonly name: string;
@@ -196,9 +196,9 @@ export type Report = {
   /** Absent if there is only one host. */
   readonly hosts?: readonly HostRow[];
   /** Clients that are still connected to a former leader; absent if there are none. */
-  readonly stranded?: readonly Stranded[];
+  readonly stranded?: readonly StrandedClient[];
   /** Faults and temporary changes whose undo has not been confirmed; absent: none. */
-  readonly unhealed?: readonly Unhealed[];
+  readonly unhealed?: readonly UnhealedFault[];
   /** All clusters of the systems that have more than one; absent if no system does. */
   readonly clusters?: readonly ClusterReport[];
-} & BySystem<Reports>;
+} & BySystem<ReportsBySystem>;

@@ -1,13 +1,13 @@
 import type { Problem } from '../base/errors.ts';
-import type { Beat } from '../base/heartbeat.ts';
+import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
-import type { Container, Graphs, System, Via } from '../base/topology.ts';
-import type { UsageClaim } from '../base/usage.ts';
+import type { Container, DashboardServer, SystemName, Via } from '../base/topology.ts';
+import type { ResourceUsageSample } from '../base/usage.ts';
 import type { HostView } from '../engine/types.ts';
-import type { BySystem, Members } from '../systems/systems.ts';
+import type { BySystem, MembersBySystem } from '../systems/systems.ts';
 
 /** A member and its latest probe result. */
-export type Probed<T> = {
+export type ProbedMember<T> = {
   readonly name: string;
   readonly container: string;
   readonly aliases: readonly string[];
@@ -19,7 +19,7 @@ export type Probed<T> = {
 };
 
 /** A client that is still connected to the former leader and has no connection to the current leader. */
-export type Stranded = {
+export type StrandedClient = {
   readonly client: string;
   readonly system: string;
   readonly connections: number;
@@ -30,7 +30,7 @@ export type Stranded = {
 };
 
 /** A fault or a temporary change whose undo has not been confirmed: an entry that was left in the fault journal. */
-export type Unhealed = {
+export type UnhealedFault = {
   readonly what: string;
   /** Epoch ms; null if unknown. */
   readonly since: number | null;
@@ -61,15 +61,15 @@ export type Snapshot = {
   readonly engine: EngineView;
   readonly stack: string;
   readonly profile: string | null;
-  readonly containers: readonly (Container & { readonly usage: Reading<UsageClaim> })[];
+  readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
   /** Absent if no client is stranded or the check has not run. */
-  readonly stranded?: readonly Stranded[];
+  readonly stranded?: readonly StrandedClient[];
   /** Absent if there is none. */
-  readonly unhealed?: readonly Unhealed[];
+  readonly unhealed?: readonly UnhealedFault[];
   /** Absent if the `observe` monitoring containers are not running. */
-  readonly graphs?: Graphs;
+  readonly graphs?: DashboardServer;
   /** Maps client addresses, as the members report them, to container names. */
   readonly clients?: Readonly<Record<string, string>>;
   /** Results of the heartbeat writes; absent if none are sent. */
-  readonly heartbeat?: { readonly [Kind in System]?: Beat };
-} & BySystem<Members>;
+  readonly heartbeat?: { readonly [Kind in SystemName]?: HeartbeatState };
+} & BySystem<MembersBySystem>;

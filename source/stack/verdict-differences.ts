@@ -1,15 +1,15 @@
-import type { Part, StackEvent } from '../base/events.ts';
-import { worst } from '../base/levels.ts';
+import type { StackComponent, StackEvent } from '../base/events.ts';
+import { worstLevelOf } from '../base/levels.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { clustersIn } from './clusters.ts';
 import type { Difference } from './differences.ts';
-import { takesWrites } from './parts.ts';
+import { isWriteTarget } from './parts.ts';
 import type { Level, Report } from './report.ts';
 
-const parts: readonly Part[] = ['engine', ...systemNames, 'containers'];
+const parts: readonly StackComponent[] = ['engine', ...systemNames, 'containers'];
 
 /** Maps a verdict level to the severity of its event. */
-export const moods: Readonly<Record<Level, StackEvent['level']>> = {
+export const eventLevelByVerdict: Readonly<Record<Level, StackEvent['level']>> = {
   ok: 'good',
   degraded: 'warning',
   down: 'bad',
@@ -17,12 +17,12 @@ export const moods: Readonly<Record<Level, StackEvent['level']>> = {
 };
 
 /** The last known verdict level of each component. */
-export type KnownLevels = Readonly<Partial<Record<Part, Level>>>;
+export type KnownLevels = Readonly<Partial<Record<StackComponent, Level>>>;
 
 /** Updates the last known levels. While the engine is unreachable, the other components keep their previous level. */
-export function knownLevels(next: Report, before: KnownLevels | null = null): KnownLevels {
+export function updateKnownLevels(next: Report, before: KnownLevels | null = null): KnownLevels {
   const levels = levelsOf(next);
-  return before !== null && isBlind(next) ? { ...before, engine: levels.engine ?? 'unknown' } : levels;
+  return before !== null && isStaleReport(next) ? { ...before, engine: levels.engine ?? 'unknown' } : levels;
 }
 
 /**
@@ -32,54 +32,55 @@ export function knownLevels(next: Report, before: KnownLevels | null = null): Kn
  */
 export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): Difference[] {
   const is = levelsOf(next);
-  const blind = isBlind(next);
+  const isStale = isStaleReport(next);
   const changed = parts.flatMap((part) => {
     // A component that was removed counts as ok.
     const [from, to] = [was[part], is[part] ?? 'ok'];
-    return from === undefined || from === to || (blind && part !== 'engine') ? [] : [{ part, from, to }];
+    return from === undefined || from === to || (isStale && part !== 'engine') ? [] : [{ part, from, to }];
   });
   const { level: whole } = next.verdict;
   const moved = previous.verdict.level !== whole;
   const [only] = changed;
   const same = moved && changed.length === 1 && only?.from === previous.verdict.level && only.to === whole;
   // Emit degradations before recoveries, so that a consumer never sees an all-healthy state between them.
-  const inOrder = [...changed.filter(({ to }) => to !== 'ok'), ...changed.filter(({ to }) => to === 'ok')];
+  const worseFirst = [...changed.filter(({ to }) => to !== 'ok'), ...changed.filter(({ to }) => to === 'ok')];
   return [
-    ...inOrder.map(({ part, from, to }) => ({
-      ...(is[part] === undefined ? leftLine(part) : partLine(next, part, from, to)),
+    ...worseFirst.map(({ part, from, to }) => ({
+      ...(is[part] === undefined ? componentRemoved(part) : componentChange(next, part, from, to)),
       ...(same ? { whole, implies: [{ topic: 'verdict', value: whole }] } : {}),
     })),
-    ...(moved && !same ? [wholeLine(previous, next, new Set(changed.map(({ part }) => part)))] : []),
+    ...(moved && !same ? [stackChange(previous, next, new Set(changed.map(({ part }) => part)))] : []),
   ];
 }
 
 /** Whether the engine is unreachable and is the only reason given, so the displayed data is stale. */
-const isBlind = ({ verdict, engine }: Report): boolean =>
+const isStaleReport = ({ verdict, engine }: Report): boolean =>
   engine.state === 'reconnecting' && verdict.reasons.every(({ system }) => system === 'engine');
 
 function levelsOf(report: Report): KnownLevels {
-  const told = (part: Part) => worst(report.verdict.reasons.filter(({ system }) => system === part));
+  const reported = (part: StackComponent) =>
+    worstLevelOf(report.verdict.reasons.filter(({ system }) => system === part));
   const judged = systemNames.flatMap((system) => {
     const own = clustersIn(report, system).map(({ report: { verdict } }) => ({ level: verdict }));
-    return own.length === 0 ? [] : [[system, worst(own)] as const];
+    return own.length === 0 ? [] : [[system, worstLevelOf(own)] as const];
   });
-  return { engine: told('engine'), containers: told('containers'), ...Object.fromEntries(judged) };
+  return { engine: reported('engine'), containers: reported('containers'), ...Object.fromEntries(judged) };
 }
 
-function partLine({ verdict }: Report, part: Part, from: Level, to: Level): Difference {
+function componentChange({ verdict }: Report, part: StackComponent, from: Level, to: Level): Difference {
   const reason = verdict.reasons.find(({ system }) => system === part);
-  const why = reason !== undefined ? `: ${reason.text}` : to === 'ok' && takesWrites(part) ? ': redundant again' : '';
+  const why = reason !== undefined ? `: ${reason.text}` : to === 'ok' && isWriteTarget(part) ? ': redundant again' : '';
   return {
     source: 'paws-top',
     system: part,
     subject: reason?.member ?? null,
-    level: moods[to],
+    level: eventLevelByVerdict[to],
     text: `${part} ${from} → ${to}${why}`,
     fact: { topic: `verdict.${part}`, value: to },
   };
 }
 
-const leftLine = (part: Part): Difference => ({
+const componentRemoved = (part: StackComponent): Difference => ({
   source: 'paws-top',
   system: part,
   subject: null,
@@ -88,14 +89,14 @@ const leftLine = (part: Part): Difference => ({
   fact: { topic: `verdict.${part}`, value: null },
 });
 
-function wholeLine(previous: Report, next: Report, told: ReadonlySet<Part>): Difference {
+function stackChange(previous: Report, next: Report, reported: ReadonlySet<StackComponent>): Difference {
   const { level, reasons } = next.verdict;
   const [first] = reasons;
-  const why = first === undefined || told.has(first.system) ? '' : `: ${first.text}`;
+  const why = first === undefined || reported.has(first.system) ? '' : `: ${first.text}`;
   return {
     source: 'paws-top',
     subject: first?.member ?? null,
-    level: moods[level],
+    level: eventLevelByVerdict[level],
     text: `${previous.verdict.level} → ${level}${why}`,
     fact: { topic: 'verdict', value: level },
     whole: level,

@@ -1,36 +1,42 @@
-import { duration, plain } from '../base/format.ts';
-import { ranks, worst } from '../base/levels.ts';
-import { because } from '../base/member-reasons.ts';
+import { duration, sanitizeLine } from '../base/format.ts';
+import { levelRanks, worstLevelOf } from '../base/levels.ts';
+import { createReason } from '../base/member-reasons.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { Level, Reason } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
-const oldAfter = 3;
+const staleAfterIntervals = 3;
 
 /** Returns the overall verdict, worst reason first. If the container engine cannot be queried, it is unknown, not down. */
 export function verdictOf(
   snapshot: Snapshot,
   reasons: readonly Reason[],
 ): { readonly level: Level; readonly reasons: readonly Reason[] } {
-  const watched = isWatched(snapshot);
+  const watched = hasMonitoredTargets(snapshot);
   const engine = engineReason(snapshot, watched);
-  if (engine !== null && (!watched || isOld(snapshot))) return { level: 'unknown', reasons: [engine] };
+  if (engine !== null && (!watched || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };
   if (!watched) {
-    const nothing = because('engine', 'unknown', null, 'nothing to watch: no container of a known system was found');
+    const nothing = createReason(
+      'engine',
+      'unknown',
+      null,
+      'nothing to watch: no container of a known system was found',
+    );
     return { level: 'unknown', reasons: [nothing] };
   }
   const all = sortReasons(engine === null ? reasons : [engine, ...reasons]);
-  return { level: worst(all), reasons: all };
+  return { level: worstLevelOf(all), reasons: all };
 }
 
 /** Whether there is anything to monitor. Members can exist without containers. */
-export const isWatched = (snapshot: Snapshot): boolean =>
+export const hasMonitoredTargets = (snapshot: Snapshot): boolean =>
   snapshot.containers.length > 0 || systemNames.some((system) => (snapshot[system]?.length ?? 0) > 0);
 
 /** Whether the engine is unreachable and all readings are too old to describe the current state. */
-export const isOld = (snapshot: Snapshot): boolean =>
-  snapshot.engine.state === 'reconnecting' && snapshot.at - lastAnswer(snapshot) > oldAfter * snapshot.intervalMs;
+export const isSnapshotStale = (snapshot: Snapshot): boolean =>
+  snapshot.engine.state === 'reconnecting' &&
+  snapshot.at - lastAnswer(snapshot) > staleAfterIntervals * snapshot.intervalMs;
 
 function lastAnswer(snapshot: Snapshot): number {
   const answers = systemNames.flatMap((system) => (snapshot[system] ?? []).map((member) => member.reading.at ?? 0));
@@ -39,26 +45,26 @@ function lastAnswer(snapshot: Snapshot): number {
 
 function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
   const { engine } = snapshot;
-  const message = engine.problem === null ? null : plain(engine.problem.message);
+  const message = engine.problem === null ? null : sanitizeLine(engine.problem.message);
   if (engine.state === 'connected') {
     // For an error in the user's file, the message alone is the reason.
     const text = engine.problem?.kind === 'usage' ? `${message}` : `the containers cannot be surveyed: ${message}`;
-    return message === null ? null : because('engine', 'unknown', null, text);
+    return message === null ? null : createReason('engine', 'unknown', null, text);
   }
   if (engine.version === null && !watched)
-    return because('engine', 'unknown', null, message ?? 'no container engine has answered yet');
+    return createReason('engine', 'unknown', null, message ?? 'no container engine has answered yet');
   const why = message === null ? '' : `: ${message}`;
   const since = duration(Math.max(0, snapshot.at - engine.since));
-  const old = isOld(snapshot) ? '; what is shown is from before' : '';
-  return because('engine', 'unknown', null, `the container engine has not answered for ${since}${old}${why}`);
+  const old = isSnapshotStale(snapshot) ? '; what is shown is from before' : '';
+  return createReason('engine', 'unknown', null, `the container engine has not answered for ${since}${old}${why}`);
 }
 
 const order: readonly Reason['system'][] = ['engine', ...systemNames, 'containers'];
 
 /** Removes duplicate reasons and sorts the rest by severity, worst first, then by system. */
 function sortReasons(reasons: readonly Reason[]): readonly Reason[] {
-  const said = new Set<string>();
+  const uniqueTexts = new Set<string>();
   return reasons
-    .filter((reason) => !said.has(reason.text) && said.add(reason.text))
-    .toSorted((a, b) => ranks[b.level] - ranks[a.level] || order.indexOf(a.system) - order.indexOf(b.system));
+    .filter((reason) => !uniqueTexts.has(reason.text) && uniqueTexts.add(reason.text))
+    .toSorted((a, b) => levelRanks[b.level] - levelRanks[a.level] || order.indexOf(a.system) - order.indexOf(b.system));
 }

@@ -1,12 +1,12 @@
-import type { System as Name } from '../base/topology.ts';
-import type { Shape, System } from '../systems/system.ts';
+import type { SystemName as Name } from '../base/topology.ts';
+import type { System, SystemTypes } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import { takesWrites } from './parts.ts';
+import { isWriteTarget } from './parts.ts';
 
 /** Whether a cluster accepts writes; null if unknown, or if this kind of system never accepts writes. */
-export function isWritable(system: Name, report: Shape['report']): boolean | null {
+export function isWritable(system: Name, report: SystemTypes['report']): boolean | null {
   if ('unwrittenMs' in report) return false;
-  if (!takesWrites(system) || report.verdict === 'unknown') return null;
+  if (!isWriteTarget(system) || report.verdict === 'unknown') return null;
   if (report.writable !== undefined) return report.writable;
   // A sharded cluster has no single leader.
   return report.verdict !== 'down' && ('masters' in report || (systems[system] as System).leader?.(report) !== null);

@@ -1,6 +1,6 @@
-import type { System as Name } from '../base/topology.ts';
+import type { SystemName as Name } from '../base/topology.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import { always, type BySystem, type Claims, systems } from './systems.ts';
+import { type BySystem, coreSystems, type ProbeResults, systems } from './systems.ts';
 
 /** System names in registration order. */
 export const systemNames = Object.keys(systems) as readonly Name[];
@@ -10,14 +10,16 @@ export const systemOf = (snapshot: Snapshot | null, name: string): Name | null =
   systemNames.find((system) => snapshot?.[system]?.some((member) => member.name === name)) ?? null;
 
 /** Lists a system's probes, each with the key under which a member stores the probe's result in a snapshot. */
-export const questionsOf = (system: Name): readonly { readonly question: keyof Claims; readonly key: string }[] =>
-  (Object.keys(systems[system].probes) as (keyof Claims)[]).map((question) => ({
+export const probeKeysOf = (system: Name): readonly { readonly question: keyof ProbeResults; readonly key: string }[] =>
+  (Object.keys(systems[system].probes) as (keyof ProbeResults)[]).map((question) => ({
     question,
     key: question === system ? 'reading' : question,
   }));
 
-/** Builds a record by calling `read` for each system. Null results are omitted, except for the systems in `always`. */
+/** Builds a record by calling `read` for each system. Null results are omitted, except for the systems in `coreSystems`. */
 export const bySystem = <Of extends Record<Name, unknown>>(read: (name: Name) => Of[Name] | null): BySystem<Of> =>
   Object.fromEntries(
-    systemNames.map((name) => [name, read(name)] as const).filter(([name, had]) => had !== null || name in always),
+    systemNames
+      .map((name) => [name, read(name)] as const)
+      .filter(([name, value]) => value !== null || name in coreSystems),
   ) as unknown as BySystem<Of>;

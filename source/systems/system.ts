@@ -1,33 +1,33 @@
-import type { Fact, Told } from '../base/events.ts';
-import type { Push } from '../base/push.ts';
-import type { System as Name } from '../base/topology.ts';
+import type { EventInput, Fact } from '../base/events.ts';
+import type { PushNotification } from '../base/push.ts';
+import type { SystemName as Name } from '../base/topology.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import type { Difference } from '../stack/differences.ts';
 import type { Level, Reason, RowReading } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
-import type { Finding } from './find/finding.ts';
+import type { Discovery } from './find/finding.ts';
 import type { Operations } from './kit/actions/operations.ts';
 import type { Check } from './kit/check.ts';
 import type { Cluster } from './kit/clusters.ts';
-import type { Breakable } from './kit/drills/breakable.ts';
+import type { DrillSupport } from './kit/drills/breakable.ts';
 import type { LedgerStore } from './kit/drills/ledger-store.ts';
-import type { Question } from './kit/drills/prediction-steps.ts';
-import type { Expectation, Prediction, Seen, Target, Undo } from './kit/drills/types.ts';
-import type { Unread } from './kit/facts-unread.ts';
-import type { FigureOf } from './kit/figures.ts';
-import type { OpenBeatLine, OpenProof } from './kit/heartbeat.ts';
-import type { Hearsay, SystemPane } from './kit/pane.ts';
+import type { PredictionInput } from './kit/drills/prediction-steps.ts';
+import type { DrillTarget, Expectation, Prediction, StackState, Undo } from './kit/drills/types.ts';
+import type { ReadFailures } from './kit/facts-unread.ts';
+import type { RowMetric } from './kit/figures.ts';
+import type { OpenHeartbeatConnection, OpenWriteTest } from './kit/heartbeat.ts';
+import type { PeerReports, SystemPane } from './kit/pane.ts';
 import type { Probe } from './kit/probe.ts';
-import type { Clients } from './kit/sessions.ts';
-import type { StatusPart } from './kit/status.ts';
+import type { ClientQueries } from './kit/sessions.ts';
+import type { StatusTableSpec } from './kit/status.ts';
 import type { SystemUndo } from './kit/types.ts';
-import type { Shapes } from './systems.ts';
+import type { TypesBySystem } from './systems.ts';
 
-export type Tell = (push: Push) => void;
-type Ways = readonly Access[];
+export type EmitPush = (push: PushNotification) => void;
+type MemberAccessList = readonly Access[];
 
 /** The types specific to one system. The snapshot, report, status and metric types are mapped from those of all systems. */
-export type Shape = {
+export type SystemTypes = {
   /** Result types by probe name. The first probe is named after the system and provides the member's `reading`. */
   readonly claims: object;
   /** The system's part of the report, as printed by `status --json`. */
@@ -47,19 +47,19 @@ export type Shape = {
  * The interface that every monitored system implements. A feature belongs here once two systems need it. Features that
  * need a client library are functions that load it lazily, when the first member appears.
  */
-export type System<S extends Shape = Shape> = {
+export type System<S extends SystemTypes = SystemTypes> = {
   /** The display name, such as `Patroni`. */
   readonly title: string;
   /** An abbreviation for narrow layouts. Defaults to the system's key in `systems`. */
   readonly short?: string;
   /** How to recognize the system's members and connect to them. */
-  readonly find: Finding;
+  readonly find: Discovery;
   /** The systems that this one needs to work or to fail over. They are assessed first and their results passed to `judge`. */
   readonly standsOn?: readonly Name[];
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot): readonly Cluster[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
-  judge(snapshot: Snapshot, below: Below): Judged<S> | null;
+  judge(snapshot: Snapshot, below: DependencyAssessments): SystemAssessment<S> | null;
   /** How many members can fail at once without an outage. Omit it if failure tolerance does not apply to the system. */
   canLose?(report: S['report']): number;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
@@ -67,43 +67,43 @@ export type System<S extends Shape = Shape> = {
   /** Lists the changes between two reports. Changes in member reachability are handled generically for all systems. */
   changes(old: S['report'], now: S['report']): readonly Difference[];
   /** The system's section in the output of `status`. */
-  readonly status: () => Promise<StatusPart<S['report']>>;
+  readonly status: () => Promise<StatusTableSpec<S['report']>>;
   /** Interprets one of the system's own facts, such as `etcd.leader`, for incident tracking. */
-  means?(fact: Fact): Meaning;
+  means?(fact: Fact): FactMeaning;
   /** Events from before monitoring began, taken from the system's own history and timed by its own clock. */
-  readonly remembers?: (snapshot: Snapshot) => readonly Told[];
+  readonly remembers?: (snapshot: Snapshot) => readonly EventInput[];
   /** The metrics recorded for each member, in graph order. */
-  readonly figures: readonly FigureOf<S['report']['members'][number]>[];
+  readonly figures: readonly RowMetric<S['report']['members'][number]>[];
   /** Additional report fields that change on every poll and therefore do not count as a change of state. */
   readonly counters?: readonly string[];
   /** The system's pane on the screen. Omit it if the system is shown in another system's pane. */
   readonly pane?: SystemPane;
-  readonly hearsay?: Hearsay;
+  readonly hearsay?: PeerReports;
   /** Probe factories by name. A probe connects on its first query, and its timeout applies to each query. */
-  readonly probes: { readonly [Question in keyof S['claims']]: () => Promise<Open<S['claims'][Question]>> };
+  readonly probes: { readonly [Question in keyof S['claims']]: () => Promise<OpenProbe<S['claims'][Question]>> };
   /** Inspects client activity on a member. */
-  readonly clients?: () => Promise<Clients>;
+  readonly clients?: () => Promise<ClientQueries>;
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasMoved?: (snapshot: Snapshot) => boolean;
   /** Subscribes to the system's events for the timeline. It calls `attend` when systems without push events may have changed. */
-  readonly keep?: (tell: Tell, attend: () => void) => Promise<Keeper>;
+  readonly keep?: (emit: EmitPush, attend: () => void) => Promise<EventSubscription>;
   /** Subscribes to the system's own failure detection and election events, which provide the timing of a drill. */
-  readonly clock?: (ways: Ways, tell: Tell) => Promise<{ close(): void }>;
+  readonly clock?: (connections: MemberAccessList, emit: EmitPush) => Promise<{ close(): void }>;
   /** A member's answers can be up to `ms` out of date. `of` names the source of that information, if it is also polled. */
   readonly belated?: { readonly ms: number; readonly of?: Name };
   /** How a drill measures writes. Set for systems that accept writes and for proxies. */
-  readonly writes?: Writes | Passing;
+  readonly writes?: DirectWrites | ProxyWrites;
   /** The actions available for the system, and their impact on its clients. */
   readonly operations: () => Promise<Operations>;
   readonly doctor?: () => Promise<Examination<NonNullable<S['examined']>>>;
   /** Faults that are injected by a request to the system, keyed by the names used in journals and drill files. */
-  readonly requests?: Readonly<Record<string, Request>>;
+  readonly requests?: Readonly<Record<string, SystemRequestFault>>;
   /** Cleans up an interrupted change from its journal entry (`redis-settle`). Returns a summary, or null if nothing was wrong. */
-  readonly settle?: (undo: never, ways: Ways) => Promise<string | null>;
+  readonly settle?: (undo: never, connections: MemberAccessList) => Promise<string | null>;
   /** Runs the journal's `SystemUndo` steps, by their `action`. */
   readonly undo?: Readonly<Record<string, () => Promise<RunUndo>>>;
   /** The system's drill targets, drill definitions and downtime predictions. */
-  readonly drills?: () => Promise<Breakable>;
+  readonly drills?: () => Promise<DrillSupport>;
 };
 
 /**
@@ -112,46 +112,46 @@ export type System<S extends Shape = Shape> = {
  */
 export type RunUndo = (
   step: SystemUndo,
-  context: { readonly engine: Engine; readonly access: Ways },
+  context: { readonly engine: Engine; readonly access: MemberAccessList },
 ) => Promise<string | null>;
 
 /** Defines how a drill writes to a system and which targets the system must meet. */
-export type Writes = {
+export type DirectWrites = {
   readonly through?: undefined;
   /** The name of the role that accepts writes. */
   readonly role: string;
   /** The name of the component that accepts writes, if it differs from the system's title. */
   readonly taker?: string;
-  readonly ledger: () => Promise<(ways: Ways, run: string) => LedgerStore>;
+  readonly ledger: () => Promise<(connections: MemberAccessList, run: string) => LedgerStore>;
   /** The maximum allowed write downtime in ms. `loss` specifies whether acknowledged writes may be lost. */
   readonly targetMs: number;
   readonly loss: Expectation['loss'];
   /** `beat` overwrites one value every second; `prove` makes a single test write that leaves no data behind. */
-  readonly beat?: () => Promise<OpenBeatLine>;
-  readonly prove?: () => Promise<OpenProof>;
+  readonly beat?: () => Promise<OpenHeartbeatConnection>;
+  readonly prove?: () => Promise<OpenWriteTest>;
 };
 
 /**
  * Defines writes through a proxy. A drill that measures the backend system also writes through the proxy, applies the
  * same targets, and reports a separate result: the downtime as clients see it.
  */
-export type Passing = {
+export type ProxyWrites = {
   /** The backend system that ultimately accepts the writes. */
   readonly through: string;
   /**
    * Returns connections to the backend through each proxy, as if the proxy were a backend member. Proxies that forward
    * no writes are omitted. `direct` has the connections that bypass the proxy, with a client's credentials.
    */
-  readonly ways: (proxies: readonly Asked[], direct: Ways) => Promise<Ways>;
+  readonly ways: (proxies: readonly RunningMember[], direct: MemberAccessList) => Promise<MemberAccessList>;
   /** Adds the delay of the proxy's health checks and retries to the backend's prediction. If omitted, nothing is added. */
-  readonly predict?: (question: Question, behind: Prediction) => Prediction;
+  readonly predict?: (question: PredictionInput, behind: Prediction) => Prediction;
   readonly role?: undefined;
   readonly ledger?: undefined;
   readonly beat?: undefined;
   readonly prove?: undefined;
 };
 
-export type Meaning = {
+export type FactMeaning = {
   /** The system that the fact is about. Defaults to the system that reported it. */
   readonly of?: Name;
   /** `detected`: the loss of the leader has been noticed. `elected`: a new leader has taken over. */
@@ -161,7 +161,7 @@ export type Meaning = {
   readonly taken?: boolean;
 };
 
-export type Judged<S extends Shape = Shape> = {
+export type SystemAssessment<S extends SystemTypes = SystemTypes> = {
   readonly report: S['report'];
   readonly reasons: readonly Reason[];
   /** If there are several clusters, the reports of the other ones, for a system that depends on all of them. */
@@ -169,47 +169,47 @@ export type Judged<S extends Shape = Shape> = {
   readonly tells?: S['tells'];
 };
 /** The assessments of the systems that a system depends on. An entry is null if the stack lacks that system. */
-export type Below = { readonly [Kind in Name]?: Judged<Shapes[Kind]> | null };
+export type DependencyAssessments = { readonly [Kind in Name]?: SystemAssessment<TypesBySystem[Kind]> | null };
 
 /** A fault that is injected by a request to the system itself, or that only that system's module can inject. */
-export type Request = {
+export type SystemRequestFault = {
   /** Describes the fault in one sentence, given the names of the affected members. */
-  readonly does: (who: string) => string;
+  readonly does: (memberNames: string) => string;
   /** The clock of the result's `at`, the time when the fault took effect. If omitted, the fault starts with the request. */
   readonly dated?: 'ours' | 'engine';
   /** The fault moves leadership to another member. */
   readonly handsOver?: true;
   /** The old leader keeps running, unaware of the change, and may still accept writes. */
   readonly leavesOldPrimary?: true;
-  readonly run: (target: Target, ground: RequestGround) => Promise<unknown>;
+  readonly run: (target: DrillTarget, context: SystemRequestContext) => Promise<unknown>;
   /** The undo steps to run if the fault is interrupted. They are determined before the request is sent. */
-  readonly undo?: (target: Target, ground: RequestGround) => Promise<readonly Undo[]>;
+  readonly undo?: (target: DrillTarget, context: SystemRequestContext) => Promise<readonly Undo[]>;
 };
-export type RequestGround = {
+export type SystemRequestContext = {
   readonly engine: Engine;
-  readonly access: Ways;
-  readonly seen: Seen;
+  readonly access: MemberAccessList;
+  readonly seen: StackState;
   readonly note: (source: string, text: string, at: number) => void;
 };
 
-export type Open<Claim> = (way: Access, deadlineMs: number) => Probe<Claim>;
+export type OpenProbe<Claim> = (access: Access, timeoutMs: number) => Probe<Claim>;
 
 /** A running member, with the engine and connection needed for further queries such as the doctor's. */
-export type Asked = { readonly engine: Engine; readonly access: Access; readonly details: ContainerDetails };
+export type RunningMember = { readonly engine: Engine; readonly access: Access; readonly details: ContainerDetails };
 /** `details` is null for a member that is known by its address only. */
-export type ExaminedMember = Omit<Asked, 'details'> & { readonly details: ContainerDetails | null };
+export type ExaminedMember = Omit<RunningMember, 'details'> & { readonly details: ContainerDetails | null };
 
 export type Examination<Facts extends object> = {
   readonly checks: readonly Check[];
   /** Reads extra facts; omit it if the snapshot suffices. Null if unreadable (see `unread`). `among`: all examined members. */
   read?(
-    asked: ExaminedMember,
-    round: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: Unread },
+    member: ExaminedMember,
+    round: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: ReadFailures },
   ): Promise<Facts | null>;
 };
 
-export type Keeper = {
-  follow(ways: Ways): void;
+export type EventSubscription = {
+  follow(connections: MemberAccessList): void;
   /** Polls the system more often for a while. */
   attend?(): void;
   close(): void;

@@ -1,39 +1,43 @@
 import type { Reading } from '../base/reading.ts';
-import type { System as Name } from '../base/topology.ts';
-import type { Probed } from '../stack/snapshot.ts';
+import type { SystemName as Name } from '../base/topology.ts';
+import type { ProbedMember } from '../stack/snapshot.ts';
 import { etcd } from './etcd/etcd.ts';
 import { haproxy } from './haproxy/haproxy.ts';
 import { patroni } from './patroni/patroni.ts';
 import { pgbouncer } from './pgbouncer/pgbouncer.ts';
 import { redis } from './redis/redis.ts';
 import { sentinel } from './redis/sentinel/sentinel.ts';
-import type { Shape, System } from './system.ts';
+import type { System, SystemTypes } from './system.ts';
 
 /** The systems whose keys appear in every report and recording, with the value null if the stack lacks them. */
-export const always = { etcd, patroni, redis, sentinel };
-/** The registry of all systems, in display order. Systems outside `always` get a report key only if the stack has them. */
-export const systems = { ...always, haproxy, pgbouncer };
+export const coreSystems = { etcd, patroni, redis, sentinel };
+/** The registry of all systems, in display order. Systems outside `coreSystems` get a report key only if the stack has them. */
+export const systems = { ...coreSystems, haproxy, pgbouncer };
 
 /** Looks up a system by name. */
-export const systemCalled = (name: string): System | undefined => (systems as Readonly<Record<string, System>>)[name];
+export const systemByName = (name: string): System | undefined => (systems as Readonly<Record<string, System>>)[name];
 
-export const systemTitle = (name: string): string => systemCalled(name)?.title ?? name;
+export const systemTitle = (name: string): string => systemByName(name)?.title ?? name;
 
 type ShapeOf<Entry> = Entry extends System<infer S> ? S : never;
-export type Shapes = { readonly [Kind in Name]: ShapeOf<(typeof systems)[Kind]> };
+export type TypesBySystem = { readonly [Kind in Name]: ShapeOf<(typeof systems)[Kind]> };
 
 /** One value per system, under the keys used in reports and recordings. */
 export type BySystem<Of extends Record<Name, unknown>> = {
-  readonly [Kind in keyof typeof always]: Of[Kind] | null;
-} & { readonly [Kind in Exclude<Name, keyof typeof always>]?: Of[Kind] };
+  readonly [Kind in keyof typeof coreSystems]: Of[Kind] | null;
+} & { readonly [Kind in Exclude<Name, keyof typeof coreSystems>]?: Of[Kind] };
 
 /** A member with its probe results: the main probe as `reading`, and the others under their own names. */
-type Watched<Kind extends string, S extends Shape> = Probed<S['claims'][Kind & keyof S['claims']]> & {
+type MonitoredMember<Kind extends string, S extends SystemTypes> = ProbedMember<
+  S['claims'][Kind & keyof S['claims']]
+> & {
   readonly [Question in Exclude<keyof S['claims'], Kind>]: Reading<S['claims'][Question]>;
 };
-export type Members = { readonly [Kind in Name]: readonly Watched<Kind, Shapes[Kind]>[] };
-export type Reports = { readonly [Kind in Name]: Shapes[Kind]['report'] };
+export type MembersBySystem = { readonly [Kind in Name]: readonly MonitoredMember<Kind, TypesBySystem[Kind]>[] };
+export type ReportsBySystem = { readonly [Kind in Name]: TypesBySystem[Kind]['report'] };
 
-type AllOf<One> = (One extends unknown ? (one: One) => void : never) extends (all: infer All) => void ? All : never;
+type UnionToIntersection<One> = (One extends unknown ? (one: One) => void : never) extends (all: infer All) => void
+  ? All
+  : never;
 /** The result types of all systems' probes, by probe name. */
-export type Claims = AllOf<Shapes[Name]['claims']>;
+export type ProbeResults = UnionToIntersection<TypesBySystem[Name]['claims']>;

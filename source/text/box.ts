@@ -2,21 +2,21 @@ import { paintLine, type Spans, span, spansWidth } from './spans.ts';
 import type { Theme } from './theme.ts';
 
 /** A pane's border: `boxed` if there is room, or `ruled` (only a title line) if lines are scarce. */
-export type Frame = 'boxed' | 'ruled';
+export type FrameStyle = 'boxed' | 'ruled';
 
 /** Returns the columns and lines available inside a frame. */
-export const insideOf = (frame: Frame, columns: number, lines: number) =>
+export const frameInnerSize = (frame: FrameStyle, columns: number, lines: number) =>
   frame === 'boxed'
     ? { columns: columns - 4, lines: Math.max(0, lines - 2) }
     : { columns: columns - 2, lines: Math.max(0, lines - 1) };
 
 /**
  * Renders a pane as exactly `lines` lines, with `title` at the top left and `corner` at the top right. Content lines
- * must be painted to the exact width from `insideOf`. `gutter` optionally gives the one character before each line.
+ * must be painted to the exact width from `frameInnerSize`. `gutter` optionally gives the one character before each line.
  */
 export function frameLines(
   options: {
-    readonly frame: Frame;
+    readonly frame: FrameStyle;
     readonly columns: number;
     readonly lines: number;
     readonly focused: boolean;
@@ -29,7 +29,7 @@ export function frameLines(
 ): string[] {
   const { frame, columns, lines, focused } = options;
   const edge = theme.paint[focused ? 'plain' : 'faint'];
-  const inside = insideOf(frame, columns, lines);
+  const inside = frameInnerSize(frame, columns, lines);
   const blank = ' '.repeat(Math.max(0, inside.columns));
   const rows = Array.from({ length: inside.lines }, (_, index) => content[index] ?? blank);
   const before = (index: number) => options.gutter?.[index] ?? ' ';

@@ -7,7 +7,11 @@ const narrow = /^[ -~]*$/;
  * Fits sanitized text (see logs/harmless.ts), from index `from`, into `columns`. Returns the end index and the columns
  * used, which is one fewer if a double-width character does not fit. Takes time proportional to `columns`.
  */
-export function within(text: string, from: number, columns: number): { readonly to: number; readonly used: number } {
+export function fitToColumns(
+  text: string,
+  from: number,
+  columns: number,
+): { readonly to: number; readonly used: number } {
   const whole = text.slice(from, from + columns + 1);
   if (narrow.test(whole)) {
     const to = Math.min(text.length, from + Math.max(0, columns));
@@ -26,10 +30,10 @@ export function within(text: string, from: number, columns: number): { readonly 
 }
 
 /** Returns the display width of sanitized text, summed per code point; sanitized text has no joined sequences. */
-export const columnsIn = (text: string): number =>
-  narrow.test(text) ? text.length : within(text, 0, Number.MAX_SAFE_INTEGER).used;
+export const displayWidthOf = (text: string): number =>
+  narrow.test(text) ? text.length : fitToColumns(text, 0, Number.MAX_SAFE_INTEGER).used;
 
-const known = new Map<number, number>();
+const widthCache = new Map<number, number>();
 
 function columnsOf(code: number): number {
   if (code < 0x300) return 1;
@@ -37,10 +41,10 @@ function columnsOf(code: number): number {
   if ((code >= 0x4e00 && code <= 0x9fff) || (code >= 0xac00 && code <= 0xd7a3)) return 2;
   // Hangul vowels and final consonants share the cell of the preceding consonant.
   if (code >= 0x1160 && code <= 0x11ff) return 0;
-  const told = known.get(code);
-  if (told !== undefined) return told;
-  if (known.size > 5_000) known.clear();
+  const cached = widthCache.get(code);
+  if (cached !== undefined) return cached;
+  if (widthCache.size > 5_000) widthCache.clear();
   const columns = width(String.fromCodePoint(code));
-  known.set(code, columns);
+  widthCache.set(code, columns);
   return columns;
 }

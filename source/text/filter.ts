@@ -1,16 +1,16 @@
 /** A text filter. `problem` is the error message if the input looks like a regular expression but is invalid. */
 export type Filter = { readonly matches: (text: string) => boolean; readonly problem: string | null };
 
-const everything: Filter = { matches: () => true, problem: null };
+const matchAll: Filter = { matches: () => true, problem: null };
 const metacharacters = /[\\^$.|?*+()[\]{}]/;
 
 /** Returns the items that match the filter. `textOf` is not called if the filter is empty. */
-export const keep = <T>(filter: Filter, things: readonly T[], textOf: (thing: T) => string): readonly T[] =>
-  filter === everything ? things : things.filter((thing) => filter.matches(textOf(thing)));
+export const applyFilter = <T>(filter: Filter, items: readonly T[], textOf: (item: T) => string): readonly T[] =>
+  filter === matchAll ? items : items.filter((item) => filter.matches(textOf(item)));
 
 /** Builds a case-insensitive substring filter. Input that is a valid regular expression is also matched as one. */
 export function filterFor(typed: string): Filter {
-  if (typed === '') return everything;
+  if (typed === '') return matchAll;
   const wanted = typed.toLowerCase();
   const asText = (text: string) => text.toLowerCase().includes(wanted);
   if (!metacharacters.test(typed)) return { matches: asText, problem: null };

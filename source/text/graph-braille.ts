@@ -1,4 +1,4 @@
-import type { Dot } from './graph.ts';
+import type { GraphBucket } from './graph.ts';
 
 /** Bits of the eight dots of a cell, the lowest row first (Unicode, Braille Patterns). */
 const bits = [
@@ -13,7 +13,7 @@ const bits = [
  * interval, so that short spikes and dips stay visible, and connects to the previous column. Values are fractions of
  * the height.
  */
-export function brailleCells(dots: readonly Dot[], lines: number): readonly string[] {
+export function brailleCells(dots: readonly GraphBucket[], lines: number): readonly string[] {
   const height = lines * 4;
   const cells = Array.from({ length: lines }, () => new Uint8Array(Math.ceil(dots.length / 2)));
   const rowOf = (share: number): number => Math.round(share * (height - 1));

@@ -1,5 +1,5 @@
 /** The bounds of a graph's vertical axis. */
-export type Scale = { readonly bottom: number; readonly top: number };
+export type AxisScale = { readonly bottom: number; readonly top: number };
 
 export type ScaleOptions = {
   /** The minimum top of the axis or, if `level` is set, the minimum range of the axis. */
@@ -11,8 +11,8 @@ export type ScaleOptions = {
 };
 
 /** Returns round axis bounds that enclose the values and stay stable when the values change slightly. */
-export function scaleFor(lowest: number, highest: number, { floor, level, binary }: ScaleOptions): Scale {
-  const roundUp = binary ? upToTwo : upToTen;
+export function scaleFor(lowest: number, highest: number, { floor, level, binary }: ScaleOptions): AxisScale {
+  const roundUp = binary ? roundUpBinary : roundUpDecimal;
   if (!level) return { bottom: 0, top: roundUp(Math.max(floor, highest)) };
   const step = roundUp(Math.max(floor, highest - lowest));
   const bottom = Math.floor(lowest / step) * step;
@@ -20,12 +20,12 @@ export function scaleFor(lowest: number, highest: number, { floor, level, binary
 }
 
 /** Rounds up to a power of two or to 1.5 times a power of two. */
-function upToTwo(value: number): number {
+function roundUpBinary(value: number): number {
   const unit = 2 ** Math.floor(Math.log2(value));
   return ([1, 1.5].find((factor) => value <= factor * unit) ?? 2) * unit;
 }
 
-function upToTen(value: number): number {
+function roundUpDecimal(value: number): number {
   const unit = 10 ** Math.floor(Math.log10(value));
   return ([1, 1.5, 2, 3, 4, 5, 6, 8].find((factor) => value <= factor * unit) ?? 10) * unit;
 }

@@ -1,16 +1,16 @@
-import type { Graph } from '../monitor/types.ts';
+import type { MetricGraph } from '../monitor/types.ts';
 import { blockCells } from './graph-blocks.ts';
 import { brailleCells } from './graph-braille.ts';
-import { type Scale, type ScaleOptions, scaleFor } from './graph-scale.ts';
+import { type AxisScale, type ScaleOptions, scaleFor } from './graph-scale.ts';
 
 /** The minimum, maximum and mean of the samples in one column of dots; null if there are no samples. */
-export type Dot = { readonly least: number; readonly most: number; readonly mean: number } | null;
+export type GraphBucket = { readonly least: number; readonly most: number; readonly mean: number } | null;
 
 /** A graph rendered as text, with its scale and value range in the original units. */
 export type Plot = {
   /** The lines from top to bottom, each exactly `columns` wide. */
   readonly rows: readonly string[];
-  readonly scale: Scale;
+  readonly scale: AxisScale;
   readonly lowest: number;
   readonly highest: number;
 };
@@ -24,20 +24,20 @@ export type PlotOptions = ScaleOptions & {
 };
 
 /** Render cache. The points array is replaced whenever a point is added, so entries never go stale. */
-const drawn = new WeakMap<Graph['points'], Map<string, Plot>>();
+const plotCache = new WeakMap<MetricGraph['points'], Map<string, Plot>>();
 
 /** Renders a graph at the given size, with gaps for missing samples. Returns null if there are no samples at all. */
-export function plot(graph: Graph, options: PlotOptions): Plot | null {
+export function plot(graph: MetricGraph, options: PlotOptions): Plot | null {
   const { columns, lines, spanMs, braille, floor, level, binary } = options;
   const key = [columns, lines, spanMs, braille, floor, level, binary].join();
-  const known = drawn.get(graph.points) ?? new Map<string, Plot>();
-  const found = known.get(key) ?? plotted(graph, options);
+  const known = plotCache.get(graph.points) ?? new Map<string, Plot>();
+  const found = known.get(key) ?? renderPlot(graph, options);
   if (found === null) return null;
-  drawn.set(graph.points, known.set(key, found));
+  plotCache.set(graph.points, known.set(key, found));
   return found;
 }
 
-function plotted({ points, stepMs, to }: Graph, options: PlotOptions): Plot | null {
+function renderPlot({ points, stepMs, to }: MetricGraph, options: PlotOptions): Plot | null {
   const values = points.filter((point) => point !== null);
   if (values.length === 0 || options.columns < 1 || options.lines < 1) return null;
   const lowest = values.reduce((least, value) => Math.min(least, value), Number.POSITIVE_INFINITY);
@@ -52,9 +52,9 @@ function plotted({ points, stepMs, to }: Graph, options: PlotOptions): Plot | nu
   const end = Math.round(to / stepMs);
   const from = (Math.ceil(end / (size * perCell)) - cells) * size * perCell;
   const dots = Array.from({ length: cells * perCell }, (_, nth) =>
-    dotOf(points, from + nth * size - (end - points.length), size),
+    bucketOf(points, from + nth * size - (end - points.length), size),
   );
-  const shares = dots.map((dot): Dot => dot && shareOf(dot, scale));
+  const shares = dots.map((dot): GraphBucket => dot && normalizeBucket(dot, scale));
   const rows = (options.braille ? brailleCells : blockCells)(shares, options.lines);
   return {
     rows: rows.map((row) => row.padEnd(options.columns)),
@@ -64,7 +64,7 @@ function plotted({ points, stepMs, to }: Graph, options: PlotOptions): Plot | nu
   };
 }
 
-function dotOf(points: Graph['points'], first: number, size: number): Dot {
+function bucketOf(points: MetricGraph['points'], first: number, size: number): GraphBucket {
   let [least, most, sum, count] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0, 0];
   for (let at = Math.max(0, first); at < Math.min(points.length, first + size); at += 1) {
     const point = points[at];
@@ -78,7 +78,10 @@ function dotOf(points: Graph['points'], first: number, size: number): Dot {
 }
 
 /** Converts the values to fractions of the scale, from 0 at the bottom to 1 at the top. */
-function shareOf({ least, most, mean }: NonNullable<Dot>, { bottom, top }: Scale): NonNullable<Dot> {
+function normalizeBucket(
+  { least, most, mean }: NonNullable<GraphBucket>,
+  { bottom, top }: AxisScale,
+): NonNullable<GraphBucket> {
   const share = (value: number): number => Math.min(1, Math.max(0, (value - bottom) / (top - bottom)));
   return { least: share(least), most: share(most), mean: share(mean) };
 }

@@ -1,5 +1,5 @@
 import { styleText } from 'node:util';
-import { clip, pad, plain, width } from '../base/format.ts';
+import { clip, pad, sanitizeLine, width } from '../base/format.ts';
 import type { Level } from '../stack/report.ts';
 
 /** `width` is the terminal width or the maximum text width. `ascii` restricts the output to ASCII. */
@@ -8,8 +8,12 @@ export type TextOptions = { readonly color: boolean; readonly width: number; rea
 export type Colour = 'green' | 'yellow' | 'red' | 'magenta' | 'bold' | 'dim';
 export type Cell = { readonly text: string; readonly align: 'left' | 'right'; readonly colour: Colour | undefined };
 
-export const cell = (text: string, colour?: Colour): Cell => ({ text: plain(text), align: 'left', colour });
-export const right = (text: string, colour?: Colour): Cell => ({ text: plain(text), align: 'right', colour });
+export const cell = (text: string, colour?: Colour): Cell => ({ text: sanitizeLine(text), align: 'left', colour });
+export const rightCell = (text: string, colour?: Colour): Cell => ({
+  text: sanitizeLine(text),
+  align: 'right',
+  colour,
+});
 
 /** Colours the text if `on` is set. The stream is not checked, because the caller has already decided. */
 export const paint = (text: string, colour: Colour | undefined, on: boolean): string =>
@@ -48,18 +52,21 @@ export function table(
   const titles = head.map((title) =>
     typeof title === 'string' ? cell(title, 'dim') : { ...title, colour: 'dim' as const },
   );
-  const noted = rows.some((row) => (row.at(-1)?.text ?? '') !== '');
-  const kept = titles.map((_, column) => column).filter((column) => noted || column < titles.length - 1);
+  const hasNotes = rows.some((row) => (row.at(-1)?.text ?? '') !== '');
+  const kept = titles.map((_, column) => column).filter((column) => hasNotes || column < titles.length - 1);
   const widest = (column: number) => Math.max(...[titles, ...rows].map((line) => width(line[column]?.text ?? '')));
   const [first = 0, ...others] = kept.map(widest);
-  const middle = noted ? others.slice(0, -1) : others;
+  const middle = hasNotes ? others.slice(0, -1) : others;
   const left = (used: readonly number[]) => columns - sum(used) - gap.length * (used.length + 1);
-  while (middle.length > 0 && left(middle) < Math.min(first, shortest) + (noted ? gap.length + shortest : 0))
+  while (
+    middle.length > 0 &&
+    left(middle) < Math.min(first, minColumnWidth) + (hasNotes ? gap.length + minColumnWidth : 0)
+  )
     middle.pop();
-  const name = Math.min(first, Math.max(shortest, left(middle) - (noted ? gap.length + shortest : 0)));
-  const note = noted ? [Math.min(others.at(-1) ?? 0, left([name, ...middle]))] : [];
+  const name = Math.min(first, Math.max(minColumnWidth, left(middle) - (hasNotes ? gap.length + minColumnWidth : 0)));
+  const note = hasNotes ? [Math.min(others.at(-1) ?? 0, left([name, ...middle]))] : [];
   const widths = [name, ...middle, ...note];
-  const order = [...kept.slice(0, middle.length + 1), ...(noted ? kept.slice(-1) : [])];
+  const order = [...kept.slice(0, middle.length + 1), ...(hasNotes ? kept.slice(-1) : [])];
   return [titles, ...rows].map((line) => {
     const texts = order.map((column, position) =>
       pad(line[column]?.text ?? '', widths[position] ?? 0, line[column]?.align),
@@ -74,13 +81,13 @@ export function table(
 
 const gap = '  ';
 /** The minimum width at which a name or a note is still readable. */
-const shortest = 10;
+const minColumnWidth = 10;
 const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
 /** Wraps text at spaces. A word that is longer than a line is clipped. */
 export function wrap(text: string, columns: number): string[] {
   const lines: string[] = [];
-  for (const word of plain(text).split(' ')) {
+  for (const word of sanitizeLine(text).split(' ')) {
     const last = lines.at(-1);
     if (last !== undefined && width(last) + 1 + width(word) <= columns) lines[lines.length - 1] = `${last} ${word}`;
     else lines.push(clip(word, columns));
@@ -89,19 +96,20 @@ export function wrap(text: string, columns: number): string[] {
 }
 
 /** Wraps text after a label, with a hanging indent. */
-export const hung = (label: string, text: string, columns: number): string[] =>
+export const hangingIndent = (label: string, text: string, columns: number): string[] =>
   wrap(text, columns - label.length).map((line, index) => `${index === 0 ? label : ' '.repeat(label.length)}${line}`);
 
 /** Joins blocks of lines into one text, separated by empty lines. */
-export function finish(blocks: readonly (readonly string[])[], { ascii }: Pick<TextOptions, 'ascii'>): string {
+export function joinBlocks(blocks: readonly (readonly string[])[], { ascii }: Pick<TextOptions, 'ascii'>): string {
   const text = blocks.map((lines) => lines.join('\n')).join('\n\n');
   return ascii ? asciiOnly(text) : text;
 }
 
 /** Replaces each non-ASCII character with an ASCII substitute of the same width. */
-export const asciiOnly = (text: string): string => text.replace(/[^\x00-\x7f]/gu, (sign) => likeness[sign] ?? '?');
+export const asciiOnly = (text: string): string =>
+  text.replace(/[^\x00-\x7f]/gu, (sign) => asciiSubstitutes[sign] ?? '?');
 
-const likeness: Readonly<Record<string, string>> = {
+const asciiSubstitutes: Readonly<Record<string, string>> = {
   ...{ '–': '-', '−': '-', '·': '|', '…': '~', '→': '>', '★': '*', '’': "'" },
   ...{ '█': '#', '▓': '%', '×': 'x', '▲': '^', '├': '|', '─': '-', '┤': '|' },
 };

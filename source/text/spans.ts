@@ -1,11 +1,11 @@
-import { clean, cut, widthOf, wrap } from './text.ts';
+import { sanitizeText, truncateEnd, widthOf, wrap } from './text.ts';
 import type { Style, Theme } from './theme.ts';
 
 /** A piece of text with a semantic style. Lines are built from spans so that widths can be measured without escape codes. */
-export type Span = { readonly text: string; readonly style: Style; readonly link?: string };
-export type Spans = readonly Span[];
+export type TextSpan = { readonly text: string; readonly style: Style; readonly link?: string };
+export type Spans = readonly TextSpan[];
 
-export const span = (text: string, style: Style = 'plain'): Span => ({ text, style });
+export const span = (text: string, style: Style = 'plain'): TextSpan => ({ text, style });
 
 export const spansWidth = (spans: Spans): number => spans.reduce((sum, { text }) => sum + widthOf(text), 0);
 
@@ -16,9 +16,9 @@ export const joinSpans = (groups: readonly Spans[], separator: string): Spans =>
     .flatMap((group, index) => (index === 0 ? group : [span(separator), ...group]));
 
 /** Wraps text to `columns` after a prefix such as a mark or a name, with a hanging indent. */
-export function hung(before: Spans, text: string, columns: number, style: Style = 'plain'): Spans[] {
+export function hangingIndentSpans(before: Spans, text: string, columns: number, style: Style = 'plain'): Spans[] {
   const indent = spansWidth(before);
-  return wrap(clean(text, 2_000), columns - indent).map((line, index) => [
+  return wrap(sanitizeText(text, 2_000), columns - indent).map((line, index) => [
     ...(index === 0 ? before : [span(' '.repeat(indent))]),
     span(line, style),
   ]);
@@ -33,7 +33,7 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
   let runStyle: Style = 'plain';
   for (const { text, style, link } of spans) {
     if (left <= 0) break;
-    const fitted = cut(text, left);
+    const fitted = truncateEnd(text, left);
     left -= widthOf(fitted);
     if (style !== runStyle) {
       line += run === '' ? '' : theme.paint[runStyle](run);
@@ -47,13 +47,13 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
 }
 
 /** Renders the selected row: like `paintLine`, but in inverse video and without the spans' styles. */
-export function paintPicked(spans: Spans, columns: number, theme: Theme): string {
+export function paintSelectedLine(spans: Spans, columns: number, theme: Theme): string {
   const whole = { ...spans.find(({ link }) => link !== undefined), ...span(spans.map(({ text }) => text).join('')) };
   return theme.paint.picked(paintLine([whole], columns, theme));
 }
 
 /** Renders a line with a left-aligned and a right-aligned part. The right part is dropped if both do not fit. */
-export function paintEnds(left: Spans, right: Spans, columns: number, theme: Theme): string {
+export function paintLeftAndRight(left: Spans, right: Spans, columns: number, theme: Theme): string {
   const room = columns - spansWidth(left) - spansWidth(right);
   if (room < 1) return paintLine(left, columns, theme);
   return paintLine([...left, span(' '.repeat(room)), ...right], columns, theme);

@@ -7,17 +7,17 @@ const bars = [...'▁▂▃▄▅▆▇█'];
  */
 export function sparkline(points: readonly (number | null)[], span: number, columns: number, floor: number): string {
   const key = `${span} ${columns} ${floor}`;
-  const known = drawn.get(points) ?? new Map<string, string>();
-  drawn.set(points, known);
+  const known = sparklineCache.get(points) ?? new Map<string, string>();
+  sparklineCache.set(points, known);
   const line = known.get(key) ?? draw(points, span, columns, floor);
   known.set(key, line);
   return line;
 }
 /** Render cache. The points array is replaced whenever a point is added, so entries never go stale. */
-const drawn = new WeakMap<readonly (number | null)[], Map<string, string>>();
+const sparklineCache = new WeakMap<readonly (number | null)[], Map<string, string>>();
 
 function draw(points: readonly (number | null)[], span: number, columns: number, floor: number): string {
-  const shown = condensed(points.slice(-span), Math.ceil(span / columns)).slice(-columns);
+  const shown = downsample(points.slice(-span), Math.ceil(span / columns)).slice(-columns);
   const top = shown.reduce<number>((highest, point) => Math.max(highest, point ?? 0), floor);
   const line = shown.map((point) => {
     if (point === null) return ' ';
@@ -27,7 +27,7 @@ function draw(points: readonly (number | null)[], span: number, columns: number,
 }
 
 /** Averages the points in groups of `size`, starting from the newest. */
-function condensed(points: readonly (number | null)[], size: number): readonly (number | null)[] {
+function downsample(points: readonly (number | null)[], size: number): readonly (number | null)[] {
   if (size <= 1) return points;
   const groups: (number | null)[] = [];
   for (let end = points.length; end > 0; end -= size) {

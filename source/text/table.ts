@@ -1,5 +1,5 @@
-import { type Span, type Spans, span, spansWidth } from './spans.ts';
-import { clean, fill, widthOf } from './text.ts';
+import { type Spans, span, spansWidth, type TextSpan } from './spans.ts';
+import { padToWidth, sanitizeText, widthOf } from './text.ts';
 
 /** A table column. Identity columns are left-aligned; metric (`figure`) columns are right-aligned and sort largest first. */
 export type Column<Row> = {
@@ -11,7 +11,7 @@ export type Column<Row> = {
   readonly grows?: { readonly by: 'content' | 'room'; readonly max: number };
   /** Priority when not all columns fit: columns with a higher number are placed first. */
   readonly keep: number;
-  cell(row: Row, columns: number): Span | string;
+  cell(row: Row, columns: number): TextSpan | string;
   /** Returns the sort key of a row. A column without this method is not sortable. */
   sort?(row: Row): number | string | null;
 };
@@ -28,7 +28,7 @@ export const sortAfter = ({ column, descending }: Sortable, before: Sort | undef
 });
 
 /** One table of a pane, ready to draw. Rows are rendered on demand. */
-export type Section = {
+export type TableSection = {
   readonly keys: readonly string[];
   /** Whether the table has a header, which takes one line. */
   readonly headed: boolean;
@@ -42,14 +42,14 @@ export type SectionOptions<Row> = {
   readonly rows: readonly Row[];
   readonly key: (row: Row) => string;
   /** For a row without current metrics: messages to show after the first two columns, longest first. Otherwise null. */
-  readonly trouble: (row: Row) => readonly Span[] | null;
+  readonly trouble: (row: Row) => readonly TextSpan[] | null;
   /** Whether to dim a row because its metrics may be stale. */
   readonly dim?: (row: Row) => boolean;
   readonly sort: Sort | undefined;
 };
 
 /** Builds a table from rows of any type. The result does not expose the row type. */
-export function section<Row>(options: SectionOptions<Row>): Section {
+export function createTableSection<Row>(options: SectionOptions<Row>): TableSection {
   const { columns, key, trouble, dim = () => false, sort } = options;
   const rows = sorted(options.rows, columns, sort);
   const plans = new Map<number, Plan<Row>>();
@@ -68,30 +68,32 @@ export function section<Row>(options: SectionOptions<Row>): Section {
     header: (width) =>
       planFor(width).map(({ column, columns: room, before }) => {
         if (sort?.column !== column.id)
-          return span(' '.repeat(before) + fill(column.title, room, alignOf(column)), 'faint');
+          return span(' '.repeat(before) + padToWidth(column.title, room, alignOf(column)), 'faint');
         // The sort arrow may use the gap between columns, so that a title as wide as its column is not truncated.
         const blank = Math.min(1, before);
         const title = `${sort.descending ? '↓' : '↑'}${column.title}`;
-        return span(' '.repeat(before - blank) + fill(title, room + blank, alignOf(column)), 'strong');
+        return span(' '.repeat(before - blank) + padToWidth(title, room + blank, alignOf(column)), 'strong');
       }),
     row(index, width) {
       const row = rows[index];
       if (row === undefined) return [];
       const plan = planFor(width);
-      const instead = trouble(row);
+      const problemMessages = trouble(row);
       const dimmed = dim(row);
-      const spans = (instead === null ? plan : plan.filter(({ column }) => column.kind === 'identity').slice(0, 2)).map(
-        ({ column, columns: room, before }) => {
-          const cell = column.cell(row, room);
-          const { text, style } = typeof cell === 'string' ? span(clean(cell)) : cell;
-          const calm =
-            (style === 'plain' && (dimmed || instead !== null)) || (style === 'strong' && dimmed) ? 'faint' : style;
-          return span(' '.repeat(before) + fill(text, room, alignOf(column)), calm);
-        },
-      );
-      if (instead === null) return spans;
+      const spans = (
+        problemMessages === null ? plan : plan.filter(({ column }) => column.kind === 'identity').slice(0, 2)
+      ).map(({ column, columns: room, before }) => {
+        const cell = column.cell(row, room);
+        const { text, style } = typeof cell === 'string' ? span(sanitizeText(cell)) : cell;
+        const cellStyle =
+          (style === 'plain' && (dimmed || problemMessages !== null)) || (style === 'strong' && dimmed)
+            ? 'faint'
+            : style;
+        return span(' '.repeat(before) + padToWidth(text, room, alignOf(column)), cellStyle);
+      });
+      if (problemMessages === null) return spans;
       const room = width - spansWidth(spans) - 2;
-      const wording = instead.find(({ text }) => widthOf(text) <= room) ?? instead.at(-1);
+      const wording = problemMessages.find(({ text }) => widthOf(text) <= room) ?? problemMessages.at(-1);
       return wording === undefined ? spans : [...spans, span('  '), wording];
     },
   };
@@ -122,11 +124,11 @@ function planColumns<Row>(all: readonly Column<Row>[], rows: readonly Row[], wid
   }
   const extra = Math.min(2, Math.floor(left / Math.max(1, chosen.length - 1)));
   left -= extra * (chosen.length - 1);
-  const firstFigure = chosen.findIndex((column) => column.kind === 'figure');
+  const firstMetricIndex = chosen.findIndex((column) => column.kind === 'figure');
   return chosen.map((column, index) => ({
     column,
     columns: Math.min(needed.get(column) ?? column.width, width),
-    before: (index === 0 ? 0 : gap + extra) + (index === firstFigure ? left : 0),
+    before: (index === 0 ? 0 : gap + extra) + (index === firstMetricIndex ? left : 0),
   }));
 }
 
@@ -135,7 +137,7 @@ function contentWidth<Row>(column: Column<Row>, rows: readonly Row[]): number {
   let widest = column.width;
   for (const row of rows) {
     const cell = column.cell(row, column.grows.max);
-    widest = Math.max(widest, widthOf(typeof cell === 'string' ? clean(cell) : cell.text));
+    widest = Math.max(widest, widthOf(typeof cell === 'string' ? sanitizeText(cell) : cell.text));
   }
   return Math.min(widest, column.grows.max);
 }

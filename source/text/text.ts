@@ -1,28 +1,28 @@
-import { clip, plain, width } from '../base/format.ts';
+import { clip, sanitizeLine, width } from '../base/format.ts';
 import { narrow } from '../base/narrow.ts';
 
 /** Joiners are removed because terminals disagree on the width of a joined emoji, but agree on the widths of its parts. */
 const joiners = /\u200b|\u200c|\u200d|\u2060|[\ufe00-\ufe0f]/g;
-const longest = 400;
+const defaultMaxLength = 400;
 
 /** Sanitizes untrusted text so that it is safe to print and measure. Very long text is truncated first, to limit the cost. */
-export function clean(text: string, most = longest): string {
-  const short = text.length > most ? text.slice(0, most) : text;
-  return narrow.test(short) ? short : plain(short).replace(joiners, '');
+export function sanitizeText(text: string, maxLength = defaultMaxLength): string {
+  const short = text.length > maxLength ? text.slice(0, maxLength) : text;
+  return narrow.test(short) ? short : sanitizeLine(short).replace(joiners, '');
 }
 
 /** Returns the display width of sanitized text. */
 export const widthOf = width;
 
 /** Truncates sanitized text to at most `columns`, ending in … if it was shortened. */
-export function cut(text: string, columns: number): string {
+export function truncateEnd(text: string, columns: number): string {
   if (columns <= 0) return '';
   if (!narrow.test(text)) return clip(text, columns);
   return text.length <= columns ? text : `${text.slice(0, columns - 1)}…`;
 }
 
 /** Truncates text from the start to at most `columns`, so that the cursor of a text input stays visible. */
-export function ending(text: string, columns: number): string {
+export function truncateStart(text: string, columns: number): string {
   if (widthOf(text) <= columns) return text;
   const letters = [...text];
   let from = letters.length;
@@ -36,8 +36,8 @@ export function ending(text: string, columns: number): string {
 }
 
 /** Pads or truncates sanitized text to exactly `columns`. */
-export function fill(text: string, columns: number, align: 'left' | 'right' = 'left'): string {
-  const fitted = cut(text, columns);
+export function padToWidth(text: string, columns: number, align: 'left' | 'right' = 'left'): string {
+  const fitted = truncateEnd(text, columns);
   const blank = ' '.repeat(Math.max(0, columns - widthOf(fitted)));
   return align === 'left' ? fitted + blank : blank + fitted;
 }
@@ -47,7 +47,7 @@ export function wrap(text: string, columns: number): readonly string[] {
   const lines: string[] = [];
   let rest = text;
   while (widthOf(rest) > columns && columns > 1) {
-    const room = cut(rest, columns + 1).slice(0, -1);
+    const room = truncateEnd(rest, columns + 1).slice(0, -1);
     const space = room.lastIndexOf(' ');
     const end = space > columns / 3 ? space : Math.max(1, room.length);
     lines.push(rest.slice(0, end).trimEnd());

@@ -22,9 +22,9 @@ export type Theme = {
   readonly encode: (line: string) => string;
 };
 
-type Look = { readonly on?: string; readonly off?: string; readonly color?: string };
+type StyleCodes = { readonly on?: string; readonly off?: string; readonly color?: string };
 
-const looks: Record<Style, Look> = {
+const styleCodes: Record<Style, StyleCodes> = {
   plain: {},
   faint: { on: '2', off: '22' },
   strong: { on: '1', off: '22' },
@@ -32,15 +32,15 @@ const looks: Record<Style, Look> = {
   warning: { on: '1', off: '22', color: '33' },
   bad: { on: '1', off: '22', color: '31' },
   picked: { on: '7', off: '27' },
-  ...hueLooks(),
+  ...hueStyleCodes(),
 };
 
-function hueLooks(): Record<ServiceHue, Look> {
-  const entries = Object.entries(serviceHues).map(([hue, codes]): [string, Look] => {
+function hueStyleCodes(): Record<ServiceHue, StyleCodes> {
+  const entries = Object.entries(serviceHues).map(([hue, codes]): [string, StyleCodes] => {
     const [color = '', strong] = codes.split(';').reverse();
     return [hue, strong === undefined ? { color } : { on: strong, off: '22', color }];
   });
-  return Object.fromEntries(entries) as Record<ServiceHue, Look>;
+  return Object.fromEntries(entries) as Record<ServiceHue, StyleCodes>;
 }
 
 /** Builds the theme from the environment. NO_COLOR and FORCE_COLOR=0 disable colours; a non-UTF-8 locale forces ASCII. */
@@ -48,17 +48,17 @@ export function themeFor(env: Readonly<Record<string, string | undefined>>): The
   const colored = (env.NO_COLOR ?? '') === '' && env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
   const ascii = !isUtf8(env, process.platform);
   const paint = Object.fromEntries(
-    Object.entries(looks).map(([style, look]) => {
+    Object.entries(styleCodes).map(([style, sgrCodes]) => {
       if (!colored && style in serviceHues) return [style, (text: string) => text];
-      const color = colored ? look.color : undefined;
-      const on = [look.on, color].filter(Boolean).join(';');
-      const off = [look.off, color && '39'].filter(Boolean).join(';');
+      const color = colored ? sgrCodes.color : undefined;
+      const on = [sgrCodes.on, color].filter(Boolean).join(';');
+      const off = [sgrCodes.off, color && '39'].filter(Boolean).join(';');
       return [style, on === '' ? (text: string) => text : (text: string) => `\x1b[${on}m${text}\x1b[${off}m`];
     }),
   ) as Record<Style, (text: string) => string>;
   const sgr = colored ? (text: string, codes: string) => `\x1b[${codes}m${text}\x1b[0m` : (text: string) => text;
   const link: Theme['link'] = (text, url) => (env.TERM === 'linux' ? text : `\x1b]8;;${url}\x07${text}\x1b]8;;\x07`);
-  return { ascii, braille: !ascii && env.TERM !== 'linux', paint, sgr, link, encode: ascii ? inAscii : (line) => line };
+  return { ascii, braille: !ascii && env.TERM !== 'linux', paint, sgr, link, encode: ascii ? toAscii : (line) => line };
 }
 
 const substitutes: Record<string, string> = Object.fromEntries(
@@ -72,7 +72,7 @@ const substitutes: Record<string, string> = Object.fromEntries(
   ].flatMap(([from = '', to = '']) => [...from].map((character, index) => [character, to[index] ?? '?'])),
 );
 
-function inAscii(line: string): string {
+function toAscii(line: string): string {
   return line.replace(/[^\x00-\x7f]+/gu, (run) =>
     [...run].map((character) => substitutes[character] ?? '?'.repeat(width(character))).join(''),
   );

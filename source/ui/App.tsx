@@ -2,17 +2,17 @@ import { useInput, usePaste } from 'ink';
 import { useEffect, useState } from 'react';
 import { toProblem } from '../base/errors.ts';
 import { chordsOf } from '../keys/chord.ts';
-import { resolve } from '../keys/resolve.ts';
+import { resolveChord } from '../keys/resolve.ts';
 import type { Intent } from '../keys/types.ts';
-import { clean } from '../text/text.ts';
-import { noted } from './connections/state-connections.ts';
+import { sanitizeText } from '../text/text.ts';
+import { withNote } from './connections/state-connections.ts';
 import { Rows } from './frame/Rows.tsx';
 import { useMouse } from './frame/use-mouse.ts';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
 import type { Mouse } from './mouse.ts';
-import { insert, reduce } from './state.ts';
-import { isEnabled, scopesOf } from './state-keys.ts';
-import { createTurns } from './turns.ts';
+import { insertText, reduce } from './state.ts';
+import { isIntentEnabled, scopesOf } from './state-keys.ts';
+import { createInputQueue } from './turns.ts';
 
 type AppProps = ScreenProps & {
   /** null leaves mouse handling to the terminal. */
@@ -26,12 +26,12 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
   const { ground, hands, drawn } = useScreen(props);
   const { state, change, shown } = ground;
 
-  const [{ take, wait }] = useState(createTurns);
-  const failed = (error: unknown): void => change(noted(state(), toProblem(error).message, true));
+  const [{ take, wait }] = useState(createInputQueue);
+  const failed = (error: unknown): void => change(withNote(state(), toProblem(error).message, true));
 
   const perform = (intent: Intent): void => {
-    for (const hand of hands) {
-      const loading = hand.load?.(intent) ?? null;
+    for (const handler of hands) {
+      const loading = handler.load?.(intent) ?? null;
       if (loading !== null) {
         wait(loading, () => perform(intent), failed);
         return;
@@ -39,24 +39,24 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
     }
     const before = state();
     let next: Intent | boolean = false;
-    for (const hand of hands) if (next === false) next = hand.perform?.(intent) ?? false;
+    for (const handler of hands) if (next === false) next = handler.perform?.(intent) ?? false;
     if (next !== true) change(reduce(state(), intent, shown()));
-    for (const hand of hands) hand.follow?.(before, state());
+    for (const handler of hands) handler.follow?.(before, state());
     if (typeof next === 'object') perform(next);
     // While waiting for a drill to heal, a second `quit-now` exits immediately; a second q does not.
     else if (state().ended && (!before.ended || intent.ui === 'quit-now')) onQuit();
   };
 
   const press = (chord: string): void => {
-    const resolved = resolve(chord, scopesOf(state()), ({ intent }) => isEnabled(state(), intent));
+    const resolved = resolveChord(chord, scopesOf(state()), ({ intent }) => isIntentEnabled(state(), intent));
     if (resolved === null) return;
-    if ('text' in resolved) change(insert(state(), resolved.text));
+    if ('text' in resolved) change(insertText(state(), resolved.text));
     else perform(resolved.binding.intent);
   };
 
   useInput((input, key) => {
     for (const chord of chordsOf(input, key)) {
-      if (leavesNow(chord)) press(chord);
+      if (isQuitNowKey(chord)) press(chord);
       else take(() => press(chord));
     }
   });
@@ -64,7 +64,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
   // Pasted text is never treated as key presses; it is used only in a text input.
   usePaste((text) =>
     take(() => {
-      if (scopesOf(state())[0] === 'text') change(insert(state(), clean(text)));
+      if (scopesOf(state())[0] === 'text') change(insertText(state(), sanitizeText(text)));
     }),
   );
   // biome-ignore lint/correctness/useExhaustiveDependencies: once, when the first frame has been drawn
@@ -75,7 +75,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
 }
 
 /** Whether the key quits immediately. Such a key bypasses the input queue, because a pending load may never finish. */
-function leavesNow(chord: string): boolean {
-  const resolved = resolve(chord, ['global']);
+function isQuitNowKey(chord: string): boolean {
+  const resolved = resolveChord(chord, ['global']);
   return resolved !== null && 'binding' in resolved && resolved.binding.intent.ui === 'quit-now';
 }

@@ -1,35 +1,35 @@
-import type { Intent, Scope } from '../keys/types.ts';
-import type { Monitor, View } from '../monitor/types.ts';
-import type { Lending } from './connections/lend-terminal.ts';
-import type { Loaded, Model } from './frame/screen.ts';
+import type { Intent, KeyScope } from '../keys/types.ts';
+import type { Monitor, StackView } from '../monitor/types.ts';
+import type { TerminalHandover } from './connections/lend-terminal.ts';
+import type { LazyUiParts, ScreenModel } from './frame/screen.ts';
 import type { Clock } from './frame/use-view.ts';
-import type { Layer, Shown, UiState } from './layers.ts';
-import type { Means } from './means.ts';
-import type { Pace } from './terminal/pace.ts';
+import type { Layer, ScreenLayout, UiState } from './layers.ts';
+import type { UiDependencies } from './means.ts';
+import type { FramePacer } from './terminal/pace.ts';
 
 /** A self-contained part of the UI, with its own keys and side effects. */
 export type Feature = {
   /** The feature's key handlers, by intent. */
-  readonly keys?: { readonly [Ui in Intent['ui']]?: Key<Intent & { readonly ui: Ui }> };
+  readonly keys?: { readonly [Ui in Intent['ui']]?: KeyHandler<Intent & { readonly ui: Ui }> };
   /** The active key scopes in the feature's layers, innermost first. Omit a layer that uses the default list keys. */
   readonly scopes?: {
-    readonly [Kind in Layer['kind']]?: (layer: Extract<Layer, { kind: Kind }>, state: UiState) => readonly Scope[];
+    readonly [Kind in Layer['kind']]?: (layer: Extract<Layer, { kind: Kind }>, state: UiState) => readonly KeyScope[];
   };
   /** Creates the feature's side effects and background work. Called once per screen. */
-  readonly hands: (ground: Ground) => Hands;
+  readonly hands: (context: FeatureContext) => FeatureEffects;
 };
 
 /** Handles one intent. All its functions are pure. */
-export type Key<I> = {
+export type KeyHandler<I> = {
   /** Whether the key is available at all. With --read-only, keys that change the stack are not. */
   there(state: UiState): boolean;
   /** Whether the key can do anything in this state. If omitted, it is enabled whenever it is available. */
   enabled?(state: UiState, intent: I): boolean;
   /** Returns the state after the key press. If omitted, the state is unchanged. */
-  reduce?(state: UiState, intent: I, shown: Shown): UiState;
+  reduce?(state: UiState, intent: I, shown: ScreenLayout): UiState;
 };
 
-export type Hands = {
+export type FeatureEffects = {
   /** Lazily loads the code a key needs; that key and later ones wait for it. Returns null if there is nothing to load. */
   load?(intent: Intent): Promise<void> | null;
   /**
@@ -44,29 +44,29 @@ export type Hands = {
   /** Starts background work after the first frame. Returns a function that stops it. */
   begin?(): (() => void) | undefined;
   /** React hooks that run on every render. */
-  useFrame?(drawn: { readonly state: UiState; readonly shown: Shown }): void;
+  useFrame?(drawn: { readonly state: UiState; readonly shown: ScreenLayout }): void;
 };
 
 /** The dependencies that the screen is opened with. */
-export type Opened = {
-  readonly means: Means;
+export type ScreenEnvironment = {
+  readonly means: UiDependencies;
   readonly monitor: Pick<Monitor, 'store' | 'refresh' | 'sampleOnly'>;
   readonly clock: Clock;
-  readonly pace: Pace;
+  readonly pace: FramePacer;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Writes an escape sequence directly to the terminal, bypassing the renderer. */
   readonly write: (sequence: string) => void;
 };
 
-export type Ground = Opened & {
+export type FeatureContext = ScreenEnvironment & {
   /** Hands the terminal over while `during` runs, then redraws the whole screen. */
-  readonly lend: (during: Parameters<Lending['lend']>[1]) => Promise<void>;
+  readonly lend: (during: Parameters<TerminalHandover['lend']>[1]) => Promise<void>;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
   /** The displayed view. `model` and `shown` reflect the latest state, even if it has not been drawn yet. */
-  readonly view: () => View | null;
-  readonly model: () => Model;
-  readonly shown: () => Shown;
+  readonly view: () => StackView | null;
+  readonly model: () => ScreenModel;
+  readonly shown: () => ScreenLayout;
   readonly redraw: () => void;
-  readonly loaded: { current: Loaded };
+  readonly loaded: { current: LazyUiParts };
 };

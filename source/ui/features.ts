@@ -1,9 +1,9 @@
-import type { Intent, Scope } from '../keys/types.ts';
+import type { Intent, KeyScope } from '../keys/types.ts';
 import { actionsFeature } from './actions/feature.ts';
 import { connectionsFeature } from './connections/feature.ts';
 import { doctorFeature } from './doctor/feature.ts';
 import { drillsFeature } from './drills/feature.ts';
-import type { Feature, Key } from './feature.ts';
+import type { Feature, KeyHandler } from './feature.ts';
 import type { Layer, UiState } from './layers.ts';
 import { logsFeature } from './logs/feature.ts';
 import { overviewFeature } from './overview/feature.ts';
@@ -24,18 +24,18 @@ export const features: readonly Feature[] = [
   paletteFeature,
 ];
 
-const keys: ReadonlyMap<string, Key<Intent>> = new Map(
-  features.flatMap(({ keys: own = {} }) => Object.entries(own) as [string, Key<Intent>][]),
+const keys: ReadonlyMap<string, KeyHandler<Intent>> = new Map(
+  features.flatMap(({ keys: own = {} }) => Object.entries(own) as [string, KeyHandler<Intent>][]),
 );
 
 /** Returns the feature's handler for an intent, or undefined if the screen itself handles it. */
-export const keyOf = ({ ui }: Intent): Key<Intent> | undefined => keys.get(ui);
+export const keyHandlerOf = ({ ui }: Intent): KeyHandler<Intent> | undefined => keys.get(ui);
 
-type Scopes = (layer: Layer, state: UiState) => readonly Scope[];
+type Scopes = (layer: Layer, state: UiState) => readonly KeyScope[];
 const scopes: ReadonlyMap<string, Scopes> = new Map(
   features.flatMap(({ scopes: own = {} }) => Object.entries(own) as [string, Scopes][]),
 );
 
 /** Returns the active key scopes of a layer, innermost first, or undefined for the default list keys. */
-export const scopesIn = (layer: Layer, state: UiState): readonly Scope[] | undefined =>
+export const scopesIn = (layer: Layer, state: UiState): readonly KeyScope[] | undefined =>
   scopes.get(layer.kind)?.(layer, state);

@@ -1,13 +1,13 @@
 import type { Intent } from '../keys/types.ts';
-import type { Span } from '../monitor/types.ts';
+import type { GraphSpan } from '../monitor/types.ts';
 import type { DrillPlan } from '../systems/kit/drills/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
 import type { Sort, Sortable } from '../text/table.ts';
-import type { ActionLayer, Offer } from './actions/action-types.ts';
-import type { LogLayer, LogLook, LogShown } from './logs/log-types.ts';
-import { keysFor, noMeans } from './means.ts';
-import type { ListLayer, RowLayer } from './sessions/feature.ts';
+import type { ActionLayer, ActionOffer } from './actions/action-types.ts';
+import type { LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
+import { availableKeysFor, noUiDependencies } from './means.ts';
+import type { SessionDetailLayer, SessionListLayer } from './sessions/feature.ts';
 
 /** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */
 export type Layer =
@@ -25,8 +25,8 @@ export type Layer =
   | LogLayer
   | LogDialogLayer
   | ActionLayer
-  | ListLayer
-  | RowLayer;
+  | SessionListLayer
+  | SessionDetailLayer;
 
 /** The layers of the drills feature. */
 export type DrillLayer =
@@ -37,7 +37,7 @@ export type DrillLayer =
       readonly kind: 'confirm';
       readonly plan: DrillPlan;
       readonly typed: string;
-      readonly trouble: ConfirmTrouble | null;
+      readonly trouble: ConfirmError | null;
     }
   /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
   | { readonly kind: 'drill'; readonly top: number | null }
@@ -51,7 +51,7 @@ export type LogDialogLayer =
   | { readonly kind: 'log-levels' | 'log-services'; readonly index: number; readonly changed: boolean }
   | { readonly kind: 'log-time' | 'log-save'; readonly typed: string; readonly trouble: string | null };
 
-export type ConfirmTrouble =
+export type ConfirmError =
   | { readonly kind: 'wrong' }
   /** Roles changed after the dialog opened. `from` names the previous targets. */
   | { readonly kind: 'moved'; readonly from: string }
@@ -60,7 +60,7 @@ export type ConfirmTrouble =
 /** A message shown above all layers. `trouble` means something ended unexpectedly, so it stays until a key is pressed. */
 export type Note = { readonly text: string; readonly trouble: boolean };
 
-export type UiState = ReturnType<typeof keysFor> & {
+export type UiState = ReturnType<typeof availableKeysFor> & {
   readonly layers: readonly Layer[];
   readonly pane: PaneId;
   readonly zoomed: boolean;
@@ -84,14 +84,14 @@ export type UiState = ReturnType<typeof keysFor> & {
   /** Keys of the marked rows, per pane. */
   readonly marks: Readonly<Partial<Record<PaneId, readonly string[]>>>;
   /** The time span of the graphs on the detail screen. */
-  readonly graphSpan: Span;
-  readonly logLook: LogLook;
+  readonly graphSpan: GraphSpan;
+  readonly logLook: LogDisplayOptions;
   /** The time (epoch ms) that a newly opened log scrolls to once its lines have loaded. Null after that. */
   readonly logGoal: number | null;
 };
 
 export const initialState: UiState = {
-  ...keysFor(noMeans),
+  ...availableKeysFor(noUiDependencies),
   layers: [],
   pane: 'containers',
   zoomed: false,
@@ -113,12 +113,12 @@ export const initialState: UiState = {
 };
 
 /** The target under the mouse: a pane's row (`summary` if the pane is collapsed), or a selectable line of the top layer. */
-export type Spot =
+export type MouseTarget =
   | { readonly pane: PaneId; readonly key: string | null; readonly summary: boolean }
   | { readonly pane: null; readonly index: number | null };
 
 /** The parts of the last frame's layout that key handling depends on. */
-export type Shown = {
+export type ScreenLayout = {
   /** The panes available for this stack. */
   readonly panes: readonly PaneId[];
   /** Row keys of the focused pane, in display order. */
@@ -138,20 +138,20 @@ export type Shown = {
   /** Whether an action is running, or has ended and is not yet dismissed. */
   readonly action: 'running' | 'ended' | null;
   /** The actions in the open menu, in display order. */
-  readonly offers: readonly Offer[];
+  readonly offers: readonly ActionOffer[];
   /** The intent of each line in the open command palette. */
   readonly commands: readonly Intent[];
   /** Layout of the open log, even if a dialog covers it. */
-  readonly log: LogShown | null;
+  readonly log: LogLayout | null;
   /** The services that a log can show, in menu order. */
   readonly services: readonly string[];
   /** Returns the lines that the row at this index in `keys` occupies when selected; `to` is exclusive. */
   readonly linesOf?: (index: number) => { readonly from: number; readonly to: number };
   /** Returns the mouse target at a zero-based row and column, or null if there is none. */
-  readonly spotAt: (row: number, column: number) => Spot | null;
+  readonly spotAt: (row: number, column: number) => MouseTarget | null;
 };
 
-export const nothingShown: Shown = {
+export const emptyLayout: ScreenLayout = {
   panes: [],
   keys: [],
   lines: 0,
@@ -177,14 +177,14 @@ export function selectedKey(state: UiState, keys: readonly string[]): string | u
 }
 
 /** Moves the focus to the containers pane if the stack lacks the focused pane. Otherwise returns the same state. */
-export const inSight = (state: UiState, panes: Shown['panes']): UiState =>
+export const withAvailablePane = (state: UiState, panes: ScreenLayout['panes']): UiState =>
   panes.includes(state.pane) ? state : { ...state, pane: 'containers' };
 
 /**
  * Stores the key and index of the selected row, so that it stays selected when rows are inserted above it. The timeline
  * is exempt: it follows the newest event until the user moves. Returns the same state if nothing changed.
  */
-export function settled(state: UiState, keys: readonly string[]): UiState {
+export function withSelectionPinned(state: UiState, keys: readonly string[]): UiState {
   const { pane, selected, places } = state;
   const key = selectedKey(state, keys);
   if (key === undefined || pane === 'timeline' || state.layers.length > 0) return state;
@@ -211,7 +211,7 @@ export function filterOf(state: UiState): string {
 }
 
 /** Returns the table that the sort keys apply to. */
-export const sortedIn = ({ layers, pane }: UiState): PaneId | SessionView =>
+export const sortTargetOf = ({ layers, pane }: UiState): PaneId | SessionView =>
   layers.find((layer) => layer.kind === 'sessions')?.view ?? pane;
 
 export const closeTop = (state: UiState): UiState => ({ ...state, layers: state.layers.slice(0, -1), typing: false });
@@ -222,7 +222,7 @@ export const replaceTop = (state: UiState, layer: Layer): UiState => ({
 });
 
 /** Pushes a layer, removing any lower layer of the same kind. If that kind is already on top, closes it instead. */
-export function layered(state: UiState, layer: Layer): UiState {
+export function toggleLayer(state: UiState, layer: Layer): UiState {
   if (state.layers.at(-1)?.kind === layer.kind) return closeTop(state);
   return { ...state, typing: false, layers: [...state.layers.filter(({ kind }) => kind !== layer.kind), layer] };
 }
@@ -230,7 +230,7 @@ export function layered(state: UiState, layer: Layer): UiState {
 export const clamp = (value: number, last: number): number => Math.max(0, Math.min(value, last));
 
 /** Moves the selection in the focused pane by `by` rows; a negative value moves up. */
-export function movedInRows(state: UiState, by: number, shown: Shown): UiState {
+export function moveRowSelection(state: UiState, by: number, shown: ScreenLayout): UiState {
   const selected = selectedKey(state, shown.keys);
   if (selected === undefined) return state;
   const index = clamp(shown.keys.indexOf(selected) + by, shown.keys.length - 1);

@@ -1,28 +1,31 @@
-import { createInput, type Piece } from '../keys/input.ts';
+import { createTerminalInputParser, type InputChunk } from '../keys/input.ts';
 
 /**
  * Patches `stdin.read` to filter out terminal reports. Ink would treat some of them as keys, and would drop an Esc that
  * is immediately followed by other input. Reports keep their order among the keys, and identical consecutive ones are
  * merged, because the wheel scrolls faster than the UI draws. Returns a function that removes the patch.
  */
-export function listenIn(stdin: NodeJS.ReadStream, onReport: (report: string, times: number) => void): () => void {
-  const input = createInput();
+export function interceptTerminalReports(
+  stdin: NodeJS.ReadStream,
+  onReport: (report: string, times: number) => void,
+): () => void {
+  const input = createTerminalInputParser();
   const read = stdin.read;
-  const pieces: Piece[] = [];
+  const pieces: InputChunk[] = [];
   let timer: NodeJS.Timeout | undefined;
   let waiting: object | null = null;
 
-  const forget = (): void => {
+  const cancelWait = (): void => {
     clearTimeout(timer);
     waiting = null;
   };
   const wait = (ms: number): void => {
-    const own = {};
-    waiting = own;
+    const token = {};
+    waiting = token;
     timer = setTimeout(() => {
       // On a busy machine the rest of the sequence may already have arrived, so let it be read first.
       setImmediate(() => {
-        if (waiting !== own) return;
+        if (waiting !== token) return;
         pieces.push(...input.giveUp());
         if (pieces.length > 0) stdin.emit('readable');
       });
@@ -46,14 +49,14 @@ export function listenIn(stdin: NodeJS.ReadStream, onReport: (report: string, ti
     if (ready !== null) return ready;
     const data: unknown = read.call(stdin, size);
     if (typeof data !== 'string') return data;
-    forget();
+    cancelWait();
     pieces.push(...input.push(data));
-    const patience = input.patience();
-    if (patience !== null) wait(patience);
+    const timeoutMs = input.patience();
+    if (timeoutMs !== null) wait(timeoutMs);
     return next() ?? '';
   };
   return () => {
-    forget();
+    cancelWait();
     Reflect.deleteProperty(stdin, 'read');
   };
 }

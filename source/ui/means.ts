@@ -1,33 +1,33 @@
-import type { Logs } from '../logs/types.ts';
-import type { Recording, Travel } from '../monitor/types.ts';
+import type { LogPipeline } from '../logs/types.ts';
+import type { RecordingControls, TimeTravel } from '../monitor/types.ts';
 import type { Doctor } from '../systems/kit/check.ts';
 import type { Connections, Consoles } from '../systems/kit/console-types.ts';
 import type { DrillReport, Drills } from '../systems/kit/drills/types.ts';
-import type { Sessions } from '../systems/kit/sessions.ts';
-import type { Actions } from '../systems/kit/types.ts';
+import type { SessionMonitor } from '../systems/kit/sessions.ts';
+import type { ActionController } from '../systems/kit/types.ts';
 
 /** The optional services that the UI can use besides monitoring. If a service is null, its keys are unavailable. */
-export type Means = {
+export type UiDependencies = {
   /** Runs drills and heals their faults. */
   readonly drills: Drills | null;
   /** Creates the logs service when the first log is opened. The provider of this function must close it. */
-  readonly logs: (() => Promise<Logs>) | null;
-  readonly actions: Actions | null;
+  readonly logs: (() => Promise<LogPipeline>) | null;
+  readonly actions: ActionController | null;
   readonly consoles: Consoles | null;
   readonly connections: Connections | null;
   readonly doctor: Doctor | null;
-  readonly sessions: Sessions | null;
+  readonly sessions: SessionMonitor | null;
   /** Navigates history or a recording. If null, only the monitor's live view is available. */
-  readonly travel: Travel | null;
+  readonly travel: TimeTravel | null;
   /** Why changes are disabled, or null. If set, the keys that change the stack remain and show this message. */
   readonly frozen: string | null;
   /** Returns the report of the last drill that ended by that time. Null unless replaying a recording that has reports. */
   readonly reportAt: ((at: number) => DrillReport | null) | null;
   /** The recorder that `R` starts and stops. If null, the key is unavailable, or in a replay it explains why. */
-  readonly recording: Recording | null;
+  readonly recording: RecordingControls | null;
 };
 
-export const noMeans: Means = {
+export const noUiDependencies: UiDependencies = {
   drills: null,
   logs: null,
   actions: null,
@@ -42,8 +42,8 @@ export const noMeans: Means = {
 };
 
 /** Returns which groups of keys are available. During a replay they all are, and they explain why they do nothing. */
-export function keysFor(means: Means) {
-  const { drills, logs, actions, connections, doctor, sessions, travel, frozen, reportAt, recording } = means;
+export function availableKeysFor(dependencies: UiDependencies) {
+  const { drills, logs, actions, connections, doctor, sessions, travel, frozen, reportAt, recording } = dependencies;
   const replay = travel !== null && travel.play !== null;
   return {
     drills: drills !== null || replay,

@@ -1,21 +1,21 @@
 import type { Monitor } from '../monitor/types.ts';
 import { themeFor } from '../text/theme.ts';
-import { actionRuns, leftText } from './actions/state-actions.ts';
-import { runs } from './drills/state-drills.ts';
+import { actionExitMessage, runningActionReason } from './actions/state-actions.ts';
+import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
-import { type Means, noMeans } from './means.ts';
+import { noUiDependencies, type UiDependencies } from './means.ts';
 import { createMouse } from './mouse.ts';
-import type { Notify } from './terminal/notices.ts';
-import { createPace } from './terminal/pace.ts';
-import { guardTerminal, hungUp } from './terminal/terminal.ts';
+import type { NotificationMethod } from './terminal/notices.ts';
+import { createFramePacer } from './terminal/pace.ts';
+import { guardTerminal, hangupExit } from './terminal/terminal.ts';
 
 export type ScreenOptions = {
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
   readonly readOnly: boolean;
   /** Optional services besides monitoring. Features whose service is omitted are unavailable. */
-  readonly means?: Partial<Means>;
+  readonly means?: Partial<UiDependencies>;
   /** How to notify the terminal when the verdict changes. The default, null, disables notifications. */
-  readonly notify?: Notify | null;
+  readonly notify?: NotificationMethod | null;
   /** Set to false to leave mouse handling to the terminal. Defaults to true. */
   readonly mouse?: boolean;
   /** If false, colours are disabled regardless of the environment. */
@@ -48,7 +48,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     clock = systemClock,
     env = process.env,
   } = options;
-  const means = { ...noMeans, ...options.means };
+  const means = { ...noUiDependencies, ...options.means };
   const { drills, actions } = means;
   const { stdin = process.stdin, stdout = process.stdout, stderr = process.stderr, exit = process.exit } = options;
   if (env.TERM === 'dumb') {
@@ -60,7 +60,11 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
   const write = (text: string): void => {
     stdout.write(text);
   };
-  const pace = createPace({ clock, write, bytes: () => (stdout as { bytesWritten?: number }).bytesWritten ?? null });
+  const pace = createFramePacer({
+    clock,
+    write,
+    bytes: () => (stdout as { bytesWritten?: number }).bytesWritten ?? null,
+  });
   const mouse = usesMouse ? createMouse() : null;
   let stopped = false;
   const terminal = guardTerminal({
@@ -69,15 +73,15 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     stderr,
     exit,
     mend: () => {
-      if (runs(drills)) return drills?.stop() ?? null;
-      stopped = actionRuns(actions) !== null;
+      if (isDrillRunning(drills)) return drills?.stop() ?? null;
+      stopped = runningActionReason(actions) !== null;
       return (stopped ? actions?.stop() : null) ?? null;
     },
     after: clock.after,
     pace,
     mouse,
   });
-  let quiet = (): void => {};
+  let stopNotifications = (): void => {};
   try {
     const app = render(
       <App
@@ -109,16 +113,16 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
     );
     terminal.attach(app);
     if (notify !== null) {
-      const { openNotices } = await import('./terminal/notices.ts');
-      quiet = openNotices(notify, { store: monitor.store, clock, env, write });
+      const { startVerdictNotifications } = await import('./terminal/notices.ts');
+      stopNotifications = startVerdictNotifications(notify, { store: monitor.store, clock, env, write });
     }
   } catch (error) {
     terminal.end({ code: 1, error });
   }
   const code = await terminal.ended;
-  quiet();
-  const outcome = stopped ? leftText(actions) : null;
-  if (outcome !== null && code !== hungUp.code) stderr.write(`paws-top: ${outcome}\n`);
+  stopNotifications();
+  const outcome = stopped ? actionExitMessage(actions) : null;
+  if (outcome !== null && code !== hangupExit.code) stderr.write(`paws-top: ${outcome}\n`);
   return code;
 }
 

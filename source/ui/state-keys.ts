@@ -1,32 +1,32 @@
-import { ofLogs } from '../keys/markdown.ts';
+import { isLogBinding } from '../keys/markdown.ts';
 import { changesStack } from '../keys/resolve.ts';
-import type { Binding, Intent, Scope } from '../keys/types.ts';
+import type { Binding, Intent, KeyScope } from '../keys/types.ts';
 import { marksOf } from './actions/state-marks.ts';
-import { keyOf, scopesIn } from './features.ts';
+import { keyHandlerOf, scopesIn } from './features.ts';
 import { filterOf, type Layer, type UiState } from './layers.ts';
 
 /** Returns the active key scopes, innermost first. The history keys come first, except in dialogs and text input. */
-export function scopesOf(state: UiState): readonly Scope[] {
-  const scopes = scopesOver(state);
+export function scopesOf(state: UiState): readonly KeyScope[] {
+  const scopes = topLayerScopes(state);
   return !state.travel || scopes[0] === 'text' || scopes.includes('dialog') ? scopes : ['past', ...scopes];
 }
 
-function scopesOver(state: UiState): readonly Scope[] {
+function topLayerScopes(state: UiState): readonly KeyScope[] {
   const top = state.layers.at(-1);
   const own = top && scopesIn(top, state);
   return own ?? (state.typing ? ['text', 'list', 'global'] : ['list', 'global']);
 }
 
 /** Whether an intent can do anything now. Disabled intents are neither matched nor shown in the footer. */
-export function isEnabled(state: UiState, intent: Intent): boolean {
-  const layered = state.layers.length > 0;
+export function isIntentEnabled(state: UiState, intent: Intent): boolean {
+  const hasLayers = state.layers.length > 0;
   const top = state.layers.at(-1);
   // Keep refused keys enabled, so that pressing one shows the reason.
   if (state.frozen !== null && changesStack(intent) && !scopesOf(state).includes('dialog')) return true;
   switch (intent.ui) {
     case 'back':
       return (
-        layered ||
+        hasLayers ||
         state.typing !== false ||
         state.zoomed ||
         state.holding ||
@@ -35,20 +35,20 @@ export function isEnabled(state: UiState, intent: Intent): boolean {
         marksOf(state).length > 0
       );
     case 'graph-span':
-      return top?.kind === 'detail' || (!layered && state.pane !== 'timeline');
+      return top?.kind === 'detail' || (!hasLayers && state.pane !== 'timeline');
     case 'stopped':
-      return !layered && state.pane === 'containers';
+      return !hasLayers && state.pane === 'containers';
     case 'sort':
-      return top?.kind === 'sort' || top?.kind === 'sessions' || (!layered && state.pane !== 'timeline');
+      return top?.kind === 'sort' || top?.kind === 'sessions' || (!hasLayers && state.pane !== 'timeline');
     case 'open':
     case 'zoom':
-      return !layered;
+      return !hasLayers;
     case 'filter':
       return top === undefined || 'filter' in top;
     case 'move':
     case 'page':
     case 'jump':
-      return top === undefined || !still.has(top.kind);
+      return top === undefined || !staticDialogs.has(top.kind);
     case 'accept':
       if (top?.kind === 'confirm') return top.plan.missing.length === 0;
       if (top?.kind === 'action') return top.preview !== null && top.preview.refused === null;
@@ -70,17 +70,24 @@ export function isEnabled(state: UiState, intent: Intent): boolean {
     case 'erase-all':
       return true;
     default: {
-      const key = keyOf(intent);
+      const key = keyHandlerOf(intent);
       return key?.enabled?.(state, intent) ?? key?.there(state) ?? true;
     }
   }
 }
 /** Dialogs with nothing to select or scroll. */
-const still: ReadonlySet<Layer['kind']> = new Set(['confirm', 'heal', 'leave', 'log-time', 'log-save', 'action-ask']);
+const staticDialogs: ReadonlySet<Layer['kind']> = new Set([
+  'confirm',
+  'heal',
+  'leave',
+  'log-time',
+  'log-save',
+  'action-ask',
+]);
 
 /** Whether a binding is available at all. For example, --read-only removes keys that change the stack. */
-export function isOffered(state: UiState, binding: Binding): boolean {
+export function isBindingAvailable(state: UiState, binding: Binding): boolean {
   if (binding.scope === 'sessions') return state.sessions && !state.replay;
   if (binding.intent.ui === 'hold') return !state.replay;
-  return (keyOf(binding.intent)?.there(state) ?? true) && (state.logs || !ofLogs(binding));
+  return (keyHandlerOf(binding.intent)?.there(state) ?? true) && (state.logs || !isLogBinding(binding));
 }

@@ -1,15 +1,15 @@
-import { clamp, replaceTop, type Shown, type Spot, type UiState } from './layers.ts';
-import { atLine, scrolledInLog } from './logs/state-logs.ts';
+import { clamp, type MouseTarget, replaceTop, type ScreenLayout, type UiState } from './layers.ts';
+import { moveToLogLine, scrollLog } from './logs/state-logs.ts';
 import { reduce } from './state.ts';
-import { isEnabled } from './state-keys.ts';
+import { isIntentEnabled } from './state-keys.ts';
 
 /** Lines of text scrolled per wheel step. Row and menu selections move by one. */
 const wheelLines = 3;
 
 /** Returns the state after a click, which only selects the target under the mouse. */
-export function clicked(state: UiState, spot: Spot, shown: Shown): UiState {
+export function reduceClick(state: UiState, spot: MouseTarget, shown: ScreenLayout): UiState {
   if (spot.pane !== null) {
-    const focused = focusedOn(state, spot, shown);
+    const focused = focusMouseTarget(state, spot, shown);
     return spot.key === null ? focused : { ...focused, selected: { ...focused.selected, [spot.pane]: spot.key } };
   }
   const top = state.layers.at(-1);
@@ -18,7 +18,9 @@ export function clicked(state: UiState, spot: Spot, shown: Shown): UiState {
   switch (top.kind) {
     case 'log': {
       const line = shown.log?.ids[index];
-      return line === undefined || shown.log === null ? state : { ...atLine(state, line, shown.log), logGoal: null };
+      return line === undefined || shown.log === null
+        ? state
+        : { ...moveToLogLine(state, line, shown.log), logGoal: null };
     }
     case 'events':
       return { ...state, selected: { ...state.selected, timeline: shown.keys[index] ?? '' } };
@@ -32,16 +34,16 @@ export function clicked(state: UiState, spot: Spot, shown: Shown): UiState {
 }
 
 /** Focuses the pane under the mouse. An open layer already has the focus. */
-export function focusedOn(state: UiState, { pane }: Spot, shown: Shown): UiState {
+export function focusMouseTarget(state: UiState, { pane }: MouseTarget, shown: ScreenLayout): UiState {
   if (pane === null || pane === state.pane) return state;
   return reduce(state, { ui: 'pane', to: pane }, shown);
 }
 
 /** Returns the state after `by` wheel steps, which move the selection in lists and scroll the view in texts. */
-export function wheeled(state: UiState, by: number, shown: Shown): UiState {
+export function reduceWheel(state: UiState, by: number, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (!isEnabled(state, { ui: 'move', by })) return state;
-  if (top?.kind === 'log') return scrolledInLog(state, top, by * wheelLines, shown.log);
+  if (!isIntentEnabled(state, { ui: 'move', by })) return state;
+  if (top?.kind === 'log') return scrollLog(state, top, by * wheelLines, shown.log);
   if (top?.kind === 'events') {
     const last = Math.max(0, shown.lines - shown.page);
     return replaceTop(state, { ...top, top: clamp(clamp(top.top, last) + by * wheelLines, last) });

@@ -1,29 +1,29 @@
 import type { Intent } from '../keys/types.ts';
 import type { PaneId } from '../systems/kit/pane.ts';
 import { sortAfter } from '../text/table.ts';
-import { movedInAction } from './actions/state-actions.ts';
-import { marksOf, unmarked } from './actions/state-marks.ts';
-import { unnoted } from './connections/state-connections.ts';
-import { closeDrill, movedInDrills } from './drills/state-drills.ts';
-import { keyOf } from './features.ts';
+import { moveInActionLayer } from './actions/state-actions.ts';
+import { clearRowMarks, marksOf } from './actions/state-marks.ts';
+import { withoutNote } from './connections/state-connections.ts';
+import { closeDrill, moveInDrillLayer } from './drills/state-drills.ts';
+import { keyHandlerOf } from './features.ts';
 import {
   clamp,
   closeTop,
   filterOf,
-  layered,
-  movedInRows,
+  moveRowSelection,
   replaceTop,
-  type Shown,
+  type ScreenLayout,
   selectedEvent,
   selectedKey,
-  sortedIn,
+  sortTargetOf,
+  toggleLayer,
   type UiState,
 } from './layers.ts';
-import { acceptedToggles, hushed, movedInLog, paused, searched } from './logs/state-logs.ts';
+import { acceptToggles, applyLogSearch, moveInLog, pauseLog, withoutLogMessage } from './logs/state-logs.ts';
 
 /** Returns the state after an intent. Pure: the app performs side effects such as refreshing or exiting. */
-export function reduce(before: UiState, intent: Intent, shown: Shown): UiState {
-  const state = unnoted(hushed(before));
+export function reduce(before: UiState, intent: Intent, shown: ScreenLayout): UiState {
+  const state = withoutNote(withoutLogMessage(before));
   const top = state.layers.at(-1);
   switch (intent.ui) {
     case 'quit-now':
@@ -33,14 +33,14 @@ export function reduce(before: UiState, intent: Intent, shown: Shown): UiState {
     case 'back':
       return back(state, shown);
     case 'move':
-      if (top?.kind === 'log') return movedInLog(state, top, intent, shown.log);
-      return moved(state, intent.by, shown);
+      if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
+      return move(state, intent.by, shown);
     case 'page':
-      if (top?.kind === 'log') return movedInLog(state, top, intent, shown.log);
-      return moved(state, Math.trunc(intent.by * Math.max(1, shown.page)) || Math.sign(intent.by), shown);
+      if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
+      return move(state, Math.trunc(intent.by * Math.max(1, shown.page)) || Math.sign(intent.by), shown);
     case 'jump':
-      if (top?.kind === 'log') return movedInLog(state, top, intent, shown.log);
-      return moved(state, intent.to === 'first' ? -Infinity : Infinity, shown);
+      if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
+      return move(state, intent.to === 'first' ? -Infinity : Infinity, shown);
     case 'pane':
       return focus(state, intent.to, shown);
     case 'pane-step': {
@@ -50,7 +50,7 @@ export function reduce(before: UiState, intent: Intent, shown: Shown): UiState {
     case 'zoom':
       return { ...state, zoomed: !state.zoomed };
     case 'open':
-      return opened(state, shown);
+      return openSelection(state, shown);
     case 'filter':
       return { ...state, typing: filterOf(state) === '' || 'anew' };
     case 'sort':
@@ -58,34 +58,34 @@ export function reduce(before: UiState, intent: Intent, shown: Shown): UiState {
     case 'stopped':
       return { ...state, showStopped: !state.showStopped };
     case 'graph-span':
-      return top === undefined ? opened(state, shown) : { ...state, graphSpan: nextSpan[state.graphSpan] };
+      return top === undefined ? openSelection(state, shown) : { ...state, graphSpan: nextSpan[state.graphSpan] };
     case 'hold':
-      return { ...(state.holding ? state : paused(state, shown.log)), holding: !state.holding };
+      return { ...(state.holding ? state : pauseLog(state, shown.log)), holding: !state.holding };
     case 'events':
     case 'help':
-      return layered(state, { kind: intent.ui, top: intent.ui === 'events' ? Infinity : 0, filter: '' });
+      return toggleLayer(state, { kind: intent.ui, top: intent.ui === 'events' ? Infinity : 0, filter: '' });
     case 'palette':
-      return layered(state, { kind: 'palette', index: 0, filter: '' });
+      return toggleLayer(state, { kind: 'palette', index: 0, filter: '' });
     case 'accept':
-      return accepted(state, shown);
+      return accept(state, shown);
     case 'erase':
-      return typed(state, (text) => [...text].slice(0, -1).join(''));
+      return editText(state, (text) => [...text].slice(0, -1).join(''));
     case 'erase-all':
-      return typed(state, () => '');
+      return editText(state, () => '');
     case 'refresh':
       return state;
     default:
-      return keyOf(intent)?.reduce?.(state, intent, shown) ?? state;
+      return keyHandlerOf(intent)?.reduce?.(state, intent, shown) ?? state;
   }
 }
 
 const nextSpan = { '10m': '2h', '2h': '24h', '24h': '10m' } as const;
 
 /** Returns the state after text is typed or pasted. */
-export const insert = (state: UiState, text: string): UiState =>
-  typed(hushed(state), (before) => (state.typing === 'anew' ? text : before + text));
+export const insertText = (state: UiState, text: string): UiState =>
+  editText(withoutLogMessage(state), (before) => (state.typing === 'anew' ? text : before + text));
 
-function typed(before: UiState, change: (text: string) => string): UiState {
+function editText(before: UiState, change: (text: string) => string): UiState {
   const state = { ...before, typing: before.typing !== false };
   const top = state.layers.at(-1);
   if (top?.kind === 'confirm') return replaceTop(state, { ...top, typed: change(top.typed), trouble: null });
@@ -105,36 +105,36 @@ function typed(before: UiState, change: (text: string) => string): UiState {
 }
 
 /** `q` closes the top layer. On the overview it quits, asking first if a drill or an action is running. */
-function quit(state: UiState, shown: Shown): UiState {
+function quit(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'leave') return { ...state, ended: true };
   if (top?.kind === 'drill') return closeDrill(state, shown);
   if (top !== undefined) return closeTop(state);
   if (state.zoomed) return { ...state, zoomed: false };
   return shown.drill === 'running' || shown.action === 'running'
-    ? layered(state, { kind: 'leave' })
+    ? toggleLayer(state, { kind: 'leave' })
     : { ...state, ended: true };
 }
 
 /** Esc undoes one thing, the first that applies: typing, the filter or search, hold, marks, or the top layer. */
-function back(state: UiState, shown: Shown): UiState {
+function back(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  const asks = top !== undefined && top.kind !== 'drill' && !('filter' in top);
-  if (asks || top?.kind === 'palette' || top?.kind === 'actions') return closeTop(state);
+  const isDialog = top !== undefined && top.kind !== 'drill' && !('filter' in top);
+  if (isDialog || top?.kind === 'palette' || top?.kind === 'actions') return closeTop(state);
   if (state.typing) return { ...state, typing: false };
-  if (filterOf(state) !== '') return typed(state, () => '');
+  if (filterOf(state) !== '') return editText(state, () => '');
   if (state.holding) return { ...state, holding: false };
   if (top?.kind === 'drill') return closeDrill(state, shown);
   if (top?.kind === 'log' && top.marked.length > 0) return replaceTop(state, { ...top, marked: [] });
   if (top !== undefined) return closeTop(state);
-  if (marksOf(state).length > 0) return unmarked(state);
+  if (marksOf(state).length > 0) return clearRowMarks(state);
   return { ...state, zoomed: false };
 }
 
-function moved(state: UiState, by: number, shown: Shown): UiState {
+function move(state: UiState, by: number, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top === undefined) return movedInRows(state, by, shown);
-  const inActions = movedInAction(state, by, shown);
+  if (top === undefined) return moveRowSelection(state, by, shown);
+  const inActions = moveInActionLayer(state, by, shown);
   if (inActions !== null) return inActions;
   if ('index' in top) {
     return replaceTop(state, { ...top, index: clamp(top.index + by, shown.lines - 1) });
@@ -143,7 +143,7 @@ function moved(state: UiState, by: number, shown: Shown): UiState {
     const at = clamp(Math.max(0, shown.keys.indexOf(top.session ?? '')) + by, shown.keys.length - 1);
     return replaceTop(state, { ...top, session: shown.keys[at] ?? null });
   }
-  const inDrills = movedInDrills(state, by, shown);
+  const inDrills = moveInDrillLayer(state, by, shown);
   if (inDrills !== null) return inDrills;
   if (top.kind === 'log' || !('top' in top) || top.top === null) return state;
   const last = Math.max(0, shown.lines - shown.page);
@@ -156,45 +156,45 @@ function moved(state: UiState, by: number, shown: Shown): UiState {
   return {
     ...replaceTop(state, {
       ...top,
-      top: by === Infinity ? by : inSight(shown.linesOf?.(to) ?? { from: to, to: to + 1 }, first, shown.page),
+      top: by === Infinity ? by : scrollIntoView(shown.linesOf?.(to) ?? { from: to, to: to + 1 }, first, shown.page),
     }),
     selected,
   };
 }
 
 /** Returns the top line that brings the range into view with the least scrolling. */
-const inSight = ({ from, to }: { from: number; to: number }, first: number, page: number): number =>
+const scrollIntoView = ({ from, to }: { from: number; to: number }, first: number, page: number): number =>
   Math.min(from, Math.max(first, to - page));
 
 /** Focuses another pane and closes all layers, because they belong to the previous pane. */
-function focus(state: UiState, pane: PaneId | undefined, shown: Shown): UiState {
+function focus(state: UiState, pane: PaneId | undefined, shown: ScreenLayout): UiState {
   if (pane === undefined || !shown.panes.includes(pane)) return state;
   return { ...state, pane, layers: [], typing: false };
 }
 
-function opened(state: UiState, shown: Shown): UiState {
-  if (state.pane === 'timeline') return layered(state, { kind: 'events', top: Infinity, filter: '' });
+function openSelection(state: UiState, shown: ScreenLayout): UiState {
+  if (state.pane === 'timeline') return toggleLayer(state, { kind: 'events', top: Infinity, filter: '' });
   const key = selectedKey(state, shown.keys);
-  return key === undefined ? state : layered(state, { kind: 'detail', pane: state.pane, key, top: 0, filter: '' });
+  return key === undefined ? state : toggleLayer(state, { kind: 'detail', pane: state.pane, key, top: 0, filter: '' });
 }
 
 /** Opens the sort menu at the current sort column, so that `s Enter` reverses the order. */
-function sortMenu(state: UiState, shown: Shown): UiState {
+function sortMenu(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'sort') return moved(state, top.index + 1 < shown.lines ? 1 : -Infinity, shown);
+  if (top?.kind === 'sort') return move(state, top.index + 1 < shown.lines ? 1 : -Infinity, shown);
   if (shown.sortable.length === 0) return state;
-  const current = shown.sortable.findIndex(({ column }) => column === state.sorts[sortedIn(state)]?.column);
-  return layered(state, { kind: 'sort', index: Math.max(0, current) });
+  const current = shown.sortable.findIndex(({ column }) => column === state.sorts[sortTargetOf(state)]?.column);
+  return toggleLayer(state, { kind: 'sort', index: Math.max(0, current) });
 }
 
-function accepted(state: UiState, shown: Shown): UiState {
+function accept(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   if (top?.kind === 'palette' || top?.kind === 'heal') return closeTop(state);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptedToggles(state, top, shown);
-  if (top?.kind === 'log') return searched({ ...state, typing: false }, top, shown.log);
+  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return acceptToggles(state, top, shown);
+  if (top?.kind === 'log') return applyLogSearch({ ...state, typing: false }, top, shown.log);
   if (top?.kind !== 'sort') return { ...state, typing: false };
   const chosen = shown.sortable[top.index];
   if (chosen === undefined) return closeTop(state);
-  const sort = sortAfter(chosen, state.sorts[sortedIn(state)]);
-  return { ...closeTop(state), sorts: { ...state.sorts, [sortedIn(state)]: sort } };
+  const sort = sortAfter(chosen, state.sorts[sortTargetOf(state)]);
+  return { ...closeTop(state), sorts: { ...state.sorts, [sortTargetOf(state)]: sort } };
 }

@@ -1,25 +1,25 @@
-export type Turns = ReturnType<typeof createTurns>;
+export type InputQueue = ReturnType<typeof createInputQueue>;
 
 /** Processes terminal input sequentially. While code is being loaded for one key, later input is queued. */
-export function createTurns() {
+export function createInputQueue() {
   const waiting: (() => void)[] = [];
   let loading = false;
   return {
-    take(deed: () => void): void {
-      if (loading) waiting.push(deed);
-      else deed();
+    take(handler: () => void): void {
+      if (loading) waiting.push(handler);
+      else handler();
     },
     /** Call this from an input handler. It pauses the queue until `loaded` settles, then runs `then` or `failed` first. */
     wait(loaded: Promise<void>, then: () => void, failed: (error: unknown) => void): void {
       loading = true;
-      const goOn = (deed: () => void): void => {
-        waiting.unshift(deed);
+      const resume = (handler: () => void): void => {
+        waiting.unshift(handler);
         loading = false;
         while (!loading && waiting.length > 0) waiting.shift()?.();
       };
       loaded.then(
-        () => goOn(then),
-        (error: unknown) => goOn(() => failed(error)),
+        () => resume(then),
+        (error: unknown) => resume(() => failed(error)),
       );
     },
   };

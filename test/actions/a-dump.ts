@@ -20,7 +20,7 @@ ${text}
 `;
 
 /** `rows` is the table's data in COPY format. */
-export const aDump = (rows = '1\tä\n'): string => `--
+export const sampleDump = (rows = '1\tä\n'): string => `--
 -- PostgreSQL database cluster dump
 --
 

@@ -1,15 +1,22 @@
 import { expect, test } from 'vitest';
-import { openCatalogue } from '../../source/actions/catalogue.ts';
+import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { Action, ComposeMeans, Target } from '../../source/systems/kit/types.ts';
+import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
 import { fullStack } from '../engine/containers.ts';
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
-import { claiming, container, containing, having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
-import { cluster, fakeMeans, service } from './fake-means.ts';
+import {
+  container,
+  having,
+  healthySnapshot,
+  stopped,
+  withContainerFields,
+  withMemberStatus,
+} from '../helpers/snapshots.ts';
+import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-means.ts';
 import { fakePatroni } from './fake-patroni.ts';
 
-const catalogue = await openCatalogue();
+const catalogue = await loadActionCatalogue();
 
 const file = parseComposeFile(
   'services:\n  patroni1: {image: x, profiles: [minimal, full]}\n  patroni2: {image: x, profiles: [full]}\n',
@@ -33,16 +40,16 @@ function withProxies(pool: Parameters<typeof pgbouncerMember>[1] = {}): Snapshot
 }
 
 /** For each action id, a stack state in which the action is available. */
-const worlds: Readonly<Record<string, Snapshot>> = {
+const snapshotsByAction: Readonly<Record<string, Snapshot>> = {
   'container.start': having(healthySnapshot(), stopped('patroni3')),
-  'container.unpause': having(healthySnapshot(), containing('patroni3', { state: 'paused' })),
+  'container.unpause': having(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
   'patroni.restart-pending': having(
     healthySnapshot(),
-    claiming('patroni', 'patroni3', () => ({ pendingRestart: true })),
+    withMemberStatus('patroni', 'patroni3', () => ({ pendingRestart: true })),
   ),
   'patroni.resume': having(
     healthySnapshot(),
-    claiming('patroni', 'patroni2', ({ cluster: seen }) => ({
+    withMemberStatus('patroni', 'patroni2', ({ cluster: seen }) => ({
       paused: true,
       cluster: seen === null ? null : { ...seen, paused: true },
     })),
@@ -50,22 +57,24 @@ const worlds: Readonly<Record<string, Snapshot>> = {
   'etcd.rejoin': having(healthySnapshot(), stopped('etcd3')),
   'etcd.disarm': having(
     healthySnapshot(),
-    claiming('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] })),
+    withMemberStatus('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] })),
   ),
   ...Object.fromEntries(proxied.map((id) => [id, withProxies()])),
   'pgbouncer.resume': withProxies({ paused: true }),
   'stack.up': having(healthySnapshot(), stopped('patroni3')),
-  'stack.resume': having(healthySnapshot(), containing('patroni3', { state: 'paused' })),
+  'stack.resume': having(healthySnapshot(), withContainerFields('patroni3', { state: 'paused' })),
 };
 
 const targetFor = ({ scope, system }: Action): Target => {
   if (scope === 'container' || scope === 'member')
-    return service(system === 'etcd' ? 'etcd3' : system === 'haproxy' || system === 'pgbouncer' ? system : 'patroni3');
-  return system === null ? { name: 'paws', system, member: null, container: null } : cluster(system);
+    return serviceTarget(
+      system === 'etcd' ? 'etcd3' : system === 'haproxy' || system === 'pgbouncer' ? system : 'patroni3',
+    );
+  return system === null ? { name: 'paws', system, member: null, container: null } : clusterTarget(system);
 };
 
 /** Actions that only query and change nothing. */
-const asks = new Set(['sentinel.ckquorum']);
+const readOnlyActions = new Set(['sentinel.ckquorum']);
 
 test('each action has a unique id, a label of at most three words and a one-sentence description', () => {
   const ids = catalogue.map(({ id }) => id);
@@ -85,16 +94,16 @@ test('exactly the irreversible actions are marked as destructive', () => {
 });
 
 /** These need a backup file or a database, and are tested in restore.test.ts and sessions.apart.ts. */
-const elsewhere = new Set(['patroni.restore', 'patroni.end-session', 'redis.end-session']);
+const testedElsewhere = new Set(['patroni.restore', 'patroni.end-session', 'redis.end-session']);
 
-test.each(catalogue.filter(({ id }) => !elsewhere.has(id)).map((action) => [action.id, action] as const))(
+test.each(catalogue.filter(({ id }) => !testedElsewhere.has(id)).map((action) => [action.id, action] as const))(
   '%s: the preview changes nothing and shows the requests without secrets',
   async (id, action) => {
     const { access, changes } = await fakePatroni({ config: { ttl: 20, postgresql: { parameters: {} } } });
-    const snapshot = worlds[id] ?? healthySnapshot();
-    const { means, calls, running } = fakeMeans(snapshot, {
+    const snapshot = snapshotsByAction[id] ?? healthySnapshot();
+    const { means, calls, running } = fakeActionDependencies(snapshot, {
       access,
-      compose: compose as unknown as ComposeMeans,
+      compose: compose as unknown as ComposeDependencies,
       containers: fullStack(),
     });
     const target = targetFor(action);
@@ -108,7 +117,7 @@ test.each(catalogue.filter(({ id }) => !elsewhere.has(id)).map((action) => [acti
     expect(preview.effects.length).toBeGreaterThan(0);
     expect(preview.choices.length).toBeGreaterThan(0);
     expect(JSON.stringify(preview)).not.toContain('hush-hush');
-    if (!asks.has(id)) expect(preview.effects.join(' ')).not.toContain('Nothing is changed');
+    if (!readOnlyActions.has(id)) expect(preview.effects.join(' ')).not.toContain('Nothing is changed');
     // Two previews of the same state must be equal, or the user could never confirm one.
     expect(await action.preview({ targets: [target], input, seen, means })).toEqual(preview);
   },
@@ -117,10 +126,10 @@ test.each(catalogue.filter(({ id }) => !elsewhere.has(id)).map((action) => [acti
 test('invalid input is refused before anything is sent', async () => {
   const edit = catalogue.find(({ id }) => id === 'patroni.edit');
   const { access } = await fakePatroni({ config: { ttl: 20, loop_wait: 2 } });
-  const { means, running } = fakeMeans(healthySnapshot(), { access });
+  const { means, running } = fakeActionDependencies(healthySnapshot(), { access });
   const { seen } = running([]);
   const refusedBy = async (input: string) =>
-    (await edit?.preview({ targets: [cluster('patroni')], input, seen, means }))?.refused;
+    (await edit?.preview({ targets: [clusterTarget('patroni')], input, seen, means }))?.refused;
   expect(await refusedBy('faster please')).toBe('write it as: max_connections = 60 (nothing after = takes it out)');
   expect(await refusedBy('ttl = 20')).toBe('ttl is so already');
   expect(await refusedBy('port = 5433')).toBe('port is not set here: Patroni sets it by itself');

@@ -1,21 +1,21 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { connectionStrings, createConnections } from '../../source/actions/connections.ts';
-import { operated } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operated.ts';
 import type { Access, ContainerDetails } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
 import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
-import type { Connection } from '../../source/systems/kit/console-types.ts';
+import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
 import { containerWith, fullStack } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const seen = report(healthySnapshot());
-const systems = await operated();
+const systems = await loadOperableSystems();
 
 /** Connection details of the captured full stack as with a remote engine: published ports only. */
-async function ways(change: (details: ContainerDetails) => ContainerDetails = (details) => details) {
+async function discoverConnections(change: (details: ContainerDetails) => ContainerDetails = (details) => details) {
   const containers = fullStack().map(change);
   const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'paws' });
   // The Sentinels' password comes from their config file, which the fake engine does not have.
@@ -24,33 +24,33 @@ async function ways(change: (details: ContainerDetails) => ContainerDetails = (d
   return { access: known, containers };
 }
 
-const named = (connections: readonly Connection[], title: string): Connection => {
+const findByTitle = (connections: readonly ConnectionString[], title: string): ConnectionString => {
   const found = connections.find((one) => one.title.startsWith(title));
   if (found === undefined) throw new Error(`no ${title} among ${connections.map((one) => one.title).join(', ')}`);
   return found;
 };
 
 test('PostgreSQL strings use the application user and all published ports, and target a writable server', async () => {
-  const all = connectionStrings(systems, await ways(), seen);
+  const all = connectionStrings(systems, await discoverConnections(), seen);
   const hosts = '127.0.0.1:5432,127.0.0.1:5433,127.0.0.1:5434';
-  expect(named(all, 'psql, libpq: writes')).toMatchObject({
+  expect(findByTitle(all, 'psql, libpq: writes')).toMatchObject({
     shown: `postgresql://paws:…@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
     secret: `postgresql://paws:secret-of-paws-app-password@${hosts}/paws?target_session_attrs=read-write&connect_timeout=3`,
   });
-  expect(named(all, 'psql, libpq: reads').shown).toContain('?target_session_attrs=prefer-standby&');
-  expect(named(all, 'JDBC').secret).toBe(
+  expect(findByTitle(all, 'psql, libpq: reads').shown).toContain('?target_session_attrs=prefer-standby&');
+  expect(findByTitle(all, 'JDBC').secret).toBe(
     `jdbc:postgresql://${hosts}/paws?user=paws&password=secret-of-paws-app-password&targetServerType=primary&connectTimeout=3&hostRecheckSeconds=2`,
   );
-  expect(named(all, 'SQLAlchemy').shown).toBe(
+  expect(findByTitle(all, 'SQLAlchemy').shown).toBe(
     'postgresql+psycopg://paws:…@/paws?host=127.0.0.1,127.0.0.1,127.0.0.1&port=5432,5433,5434&target_session_attrs=read-write&connect_timeout=3',
   );
-  expect(named(all, `the leader now, ${seen.patroni?.leader}`).shown).toMatch(
+  expect(findByTitle(all, `the leader now, ${seen.patroni?.leader}`).shown).toMatch(
     /^postgresql:\/\/paws:…@127\.0\.0\.1:543\d\/paws\?connect_timeout=3$/,
   );
 });
 
 test('node-postgres is offered only single-host strings, including the shipped HAProxy', async () => {
-  const { access, containers } = await ways();
+  const { access, containers } = await discoverConnections();
   const ports = [5_000, 5_001, 7_000].map((port) => ({ port, hostIp: '127.0.0.1', hostPort: port + 10_000 }));
   const configuration = readFileSync(new URL('../../compose/proxy/haproxy.cfg', import.meta.url), 'utf8');
   const proxy: Access = {
@@ -67,60 +67,60 @@ test('node-postgres is offered only single-host strings, including the shipped H
     clients.includes('node-postgres') ? (/@([^/]+)/.exec(shown)?.[1] ?? []) : [],
   );
   expect(hosts).toEqual([expect.stringMatching(/^127\.0\.0\.1:543\d$/), '127.0.0.1:15000', 'haproxy:5000']);
-  expect(named(all, 'node-postgres').shown).toContain('user: "paws", password: "…", database: "paws"');
+  expect(findByTitle(all, 'node-postgres').shown).toContain('user: "paws", password: "…", database: "paws"');
 });
 
 test('Redis strings use the Sentinels in each client’s syntax, with addresses mapped to published ports', async () => {
-  const all = connectionStrings(systems, await ways(), seen);
-  const ioredis = named(all, 'ioredis');
+  const all = connectionStrings(systems, await discoverConnections(), seen);
+  const ioredis = findByTitle(all, 'ioredis');
   expect(ioredis.shown).toContain('sentinels: [{ host: "127.0.0.1", port: 26379 }, { host: "127.0.0.1", port: 26380 }');
   expect(ioredis.shown).toContain(
     'password: "…", sentinelPassword: "…", natMap: { "172.28.3.1:6379": { host: "127.0.0.1", port: 6379 }',
   );
   expect(ioredis.secret).toContain('password: "secret-of-redis-password", sentinelPassword: "secret-of-sentinels"');
-  expect(named(all, 'redis-py').secret).toBe(
+  expect(findByTitle(all, 'redis-py').secret).toBe(
     'Sentinel([("127.0.0.1", 26379), ("127.0.0.1", 26380), ("127.0.0.1", 26381)], sentinel_kwargs={"password": "secret-of-sentinels", "socket_timeout": 3}, password="secret-of-redis-password", socket_timeout=3).master_for("paws-redis-master")',
   );
-  expect(named(all, 'redis-py').note).toMatch(/works where the engine runs on this very Linux/);
-  expect(named(all, 'Spring').secret.split('\n')).toEqual([
+  expect(findByTitle(all, 'redis-py').note).toMatch(/works where the engine runs on this very Linux/);
+  expect(findByTitle(all, 'Spring').secret.split('\n')).toEqual([
     'spring.data.redis.sentinel.master=paws-redis-master',
     'spring.data.redis.sentinel.nodes=127.0.0.1:26379,127.0.0.1:26380,127.0.0.1:26381',
     'spring.data.redis.sentinel.password=secret-of-sentinels',
     'spring.data.redis.password=secret-of-redis-password',
   ]);
-  expect(named(all, `the Redis master now, ${seen.redis?.master}`).secret).toMatch(
+  expect(findByTitle(all, `the Redis master now, ${seen.redis?.master}`).secret).toMatch(
     /^redis:\/\/default:secret-of-redis-password@127\.0\.0\.1:63(79|80|81)\/0$/,
   );
 });
 
 test('a standalone Redis with its own password is left out of the Sentinel strings', async () => {
-  const { access, containers } = await ways();
+  const { access, containers } = await discoverConnections();
   const [redis] = access.filter(({ member }) => member.system === 'redis');
   const base = healthySnapshot();
   const [node] = base.redis ?? [];
   if (redis === undefined || node?.reading.value == null) throw new Error('there is no Redis');
   const alone = { role: 'master' as const, masterAddress: null, replicas: [], replicationIds: [] };
   const cache = { ...node, name: 'cache', reading: { ...node.reading, value: { ...node.reading.value, ...alone } } };
-  const told = report({ ...base, redis: [{ ...cache, aliases: ['cache'] }, ...(base.redis ?? [])] });
-  const way: Access = {
+  const stackReport = report({ ...base, redis: [{ ...cache, aliases: ['cache'] }, ...(base.redis ?? [])] });
+  const cacheAccess: Access = {
     ...redis,
     member: { ...redis.member, name: 'cache' },
     endpoint: { via: 'published', host: '127.0.0.1', port: 7_000 },
     credentials: { username: null, password: 'of-the-cache' },
   };
-  const all = connectionStrings(systems, { access: [way, ...access], containers }, told);
-  expect(named(all, 'ioredis').secret).toContain('password: "secret-of-redis-password"');
-  expect(named(all, 'ioredis').secret).not.toContain('7000');
+  const all = connectionStrings(systems, { access: [cacheAccess, ...access], containers }, stackReport);
+  expect(findByTitle(all, 'ioredis').secret).toContain('password: "secret-of-redis-password"');
+  expect(findByTitle(all, 'ioredis').secret).not.toContain('7000');
 });
 
 test('etcd uses published ports, and in-network strings use service names and container ports', async () => {
-  const all = connectionStrings(systems, await ways(), seen);
-  expect(named(all, 'etcd').secret).toBe(
+  const all = connectionStrings(systems, await discoverConnections(), seen);
+  expect(findByTitle(all, 'etcd').secret).toBe(
     'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379,http://127.0.0.1:2479,http://127.0.0.1:2579',
   );
-  expect(named(all, 'in its network: libpq').shown).toMatch(/@patroni1:5432,patroni2:5432,patroni3:5432\/paws\?/);
-  expect(named(all, 'in its network: Sentinels').shown).toBe('sentinel1:26379,sentinel2:26379,sentinel3:26379');
-  expect(named(all, 'in its network: etcd').shown).toBe(
+  expect(findByTitle(all, 'in its network: libpq').shown).toMatch(/@patroni1:5432,patroni2:5432,patroni3:5432\/paws\?/);
+  expect(findByTitle(all, 'in its network: Sentinels').shown).toBe('sentinel1:26379,sentinel2:26379,sentinel3:26379');
+  expect(findByTitle(all, 'in its network: etcd').shown).toBe(
     'ETCDCTL_ENDPOINTS=http://etcd1:2379,http://etcd2:2379,http://etcd3:2379',
   );
 });
@@ -132,18 +132,18 @@ test('special characters in passwords are escaped for each syntax, and displayed
     credentials: { username: null, password: odd },
     postgres: access.postgres && { ...access.postgres, credentials: { username: 'post gres', password: odd } },
   });
-  const { access, containers } = await ways(({ env, ...details }) => {
+  const { access, containers } = await discoverConnections(({ env, ...details }) => {
     const { PAWS_APP_PASSWORD: _, ...rest } = env;
     return { ...details, env: rest };
   });
   const all = connectionStrings(systems, { access: access.map(without), containers }, seen);
   const encoded = encodeURIComponent(odd);
-  expect(named(all, 'psql, libpq: writes').secret).toContain(`//post%20gres:${encoded}@`);
-  expect(named(all, 'psql, libpq: writes').secret).toContain('/postgres?');
-  expect(named(all, 'JDBC').secret).toContain(`user=post%20gres&password=${encoded}&`);
-  expect(named(all, 'ioredis').secret).toContain(`password: ${JSON.stringify(odd)}`);
-  expect(named(all, 'Spring').secret).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');
-  expect(named(all, 'etcd').secret).toContain(` ETCDCTL_USER=root:'${odd}'`);
+  expect(findByTitle(all, 'psql, libpq: writes').secret).toContain(`//post%20gres:${encoded}@`);
+  expect(findByTitle(all, 'psql, libpq: writes').secret).toContain('/postgres?');
+  expect(findByTitle(all, 'JDBC').secret).toContain(`user=post%20gres&password=${encoded}&`);
+  expect(findByTitle(all, 'ioredis').secret).toContain(`password: ${JSON.stringify(odd)}`);
+  expect(findByTitle(all, 'Spring').secret).toContain('password=p@ss/w "or\\\\d"&?%\\u2026');
+  expect(findByTitle(all, 'etcd').secret).toContain(` ETCDCTL_USER=root:'${odd}'`);
   for (const { shown } of all) expect(shown).not.toMatch(/p@ss|p%40ss/);
 });
 
@@ -163,11 +163,11 @@ test('a Redis without password or Sentinels gets a plain URL, or no string witho
 });
 
 test('the list reflects the last refresh and the current leader', async () => {
-  let leads = seen;
-  const connections = createConnections({ survey: () => ways(), report: () => leads });
+  let currentReport = seen;
+  const connections = createConnections({ survey: () => discoverConnections(), report: () => currentReport });
   expect(connections.list()).toEqual([]);
   await connections.refresh();
-  expect(named(connections.list(), 'the leader now').title).toBe(`the leader now, ${seen.patroni?.leader}`);
-  leads = { ...seen, patroni: seen.patroni && { ...seen.patroni, leader: 'patroni3' } };
-  expect(named(connections.list(), 'the leader now').shown).toContain('127.0.0.1:5434');
+  expect(findByTitle(connections.list(), 'the leader now').title).toBe(`the leader now, ${seen.patroni?.leader}`);
+  currentReport = { ...seen, patroni: seen.patroni && { ...seen.patroni, leader: 'patroni3' } };
+  expect(findByTitle(connections.list(), 'the leader now').shown).toContain('127.0.0.1:5434');
 });

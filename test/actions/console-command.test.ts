@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { execArgv, shellCommand } from '../../source/actions/console-command.ts';
-import { operated } from '../../source/actions/operated.ts';
-import type { System } from '../../source/base/topology.ts';
+import { loadOperableSystems } from '../../source/actions/operated.ts';
+import type { SystemName } from '../../source/base/topology.ts';
 import type { Access, Endpoint } from '../../source/engine/types.ts';
-import type { ConsoleCommand, ConsoleGround } from '../../source/systems/kit/actions/console.ts';
+import type { ConsoleCommand, ConsoleContext } from '../../source/systems/kit/actions/console.ts';
 import { patronictl } from '../../source/systems/patroni/console.ts';
 import { containerWith } from '../engine/containers.ts';
 
 const published = (port: number): Endpoint => ({ via: 'published', host: '127.0.0.1', port });
 
-function accessTo(system: System, parts: Partial<Access> = {}): Access {
+function accessTo(system: SystemName, parts: Partial<Access> = {}): Access {
   return {
     member: { name: 'one', system, container: 'one', aliases: [] },
     endpoint: null,
@@ -20,7 +20,7 @@ function accessTo(system: System, parts: Partial<Access> = {}): Access {
   };
 }
 
-const ground = (access: Access, parts: Partial<ConsoleGround> = {}): ConsoleGround => ({
+const consoleContext = (access: Access, parts: Partial<ConsoleContext> = {}): ConsoleContext => ({
   access,
   details: containerWith({ networks: [{ name: 'paws', address: '172.28.2.1', aliases: [] }] }),
   client: 'client',
@@ -28,9 +28,9 @@ const ground = (access: Access, parts: Partial<ConsoleGround> = {}): ConsoleGrou
   ...parts,
 });
 
-const systems = await operated();
+const systems = await loadOperableSystems();
 
-function clientCommand(given: ConsoleGround): ConsoleCommand {
+function clientCommand(given: ConsoleContext): ConsoleCommand {
   const own = systems.find(({ system }) => system === given.access.member.system);
   if (own?.console === undefined) throw new Error('it has no console');
   return own.console.command(given);
@@ -49,7 +49,7 @@ test('psql gets its user, host and container port from environment variables', (
     ],
     networks: [{ name: 'paws', address: '172.28.2.1', aliases: [] }],
   });
-  const command = clientCommand(ground(access, { client: 'psql', details }));
+  const command = clientCommand(consoleContext(access, { client: 'psql', details }));
   expect(command.argv).toEqual(['psql']);
   expect(command.env).toEqual({
     PGHOST: '127.0.0.1,172.28.2.1',
@@ -68,7 +68,7 @@ test.each(['redis', 'sentinel'] as const)(
       credentials: { username: 'ops', password: 's3cret' },
       endpoint: published(7777),
     });
-    const command = clientCommand(ground(access, { client: 'valkey-cli' }));
+    const command = clientCommand(consoleContext(access, { client: 'valkey-cli' }));
     expect(command.argv).toEqual(['valkey-cli', '-p', system === 'redis' ? '6379' : '26379', '--user', 'ops']);
     expect(command.env).toEqual({ REDISCLI_AUTH: 's3cret' });
   },
@@ -76,7 +76,7 @@ test.each(['redis', 'sentinel'] as const)(
 
 test('redis-cli gets no password if there is none, the default port behind a tunnel, and TLS if required', () => {
   const access = accessTo('redis', { endpoint: { via: 'exec', host: '127.0.0.1', port: 40_123 }, tls: true });
-  const { argv, env } = clientCommand(ground(access, { client: 'redis-cli' }));
+  const { argv, env } = clientCommand(consoleContext(access, { client: 'redis-cli' }));
   expect(argv).toEqual(['redis-cli', '-p', '6379', '--tls', '--insecure']);
   expect(env).toEqual({});
 });
@@ -90,7 +90,7 @@ describe('etcd', () => {
   const details = containerWith({});
 
   test('prints the status table and member list, then opens a shell with etcdctl configured', () => {
-    const command = clientCommand(ground(access, { details }));
+    const command = clientCommand(consoleContext(access, { details }));
     expect(command.argv).toEqual([
       'sh',
       '-c',
@@ -107,7 +107,7 @@ describe('etcd', () => {
   });
 
   test('without a shell, prints only the status table, which stays visible until it is read', () => {
-    const command = clientCommand(ground(access, { details, shell: null }));
+    const command = clientCommand(consoleContext(access, { details, shell: null }));
     expect(command.argv).toEqual('etcdctl --command-timeout=3s endpoint status --cluster -w table'.split(' '));
     expect(command.leave).toBe('');
   });
@@ -116,11 +116,13 @@ describe('etcd', () => {
 test('patronictl gets Patroni’s config file, and psql in the same shell gets the database credentials', () => {
   const access = accessTo('patroni', { postgres: { endpoint: null, credentials: superuser, database: 'postgres' } });
   const details = containerWith({ argv: ['tini', '--', 'patroni', '/etc/patroni.yml'] });
-  const command = patronictl.command(ground(access, { details, shell: ['busybox', 'sh'] }));
+  const command = patronictl.command(consoleContext(access, { details, shell: ['busybox', 'sh'] }));
   expect(command.argv).toEqual(['busybox', 'sh', '-c', 'patronictl list; exec busybox sh']);
   expect(command.env).toMatchObject({ PATRONICTL_CONFIG_FILE: '/etc/patroni.yml', PGPASSWORD: 's3cret' });
-  const knows = containerWith({ ...details, env: { PATRONICTL_CONFIG_FILE: '/its/own.yml' } });
-  expect(patronictl.command(ground(access, { details: knows })).env).not.toHaveProperty('PATRONICTL_CONFIG_FILE');
+  const withOwnConfig = containerWith({ ...details, env: { PATRONICTL_CONFIG_FILE: '/its/own.yml' } });
+  expect(patronictl.command(consoleContext(access, { details: withOwnConfig })).env).not.toHaveProperty(
+    'PATRONICTL_CONFIG_FILE',
+  );
 });
 
 test('the command line has variable names but no values, and Ctrl+P reaches the shell', () => {

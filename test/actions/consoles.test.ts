@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type ConsoleMeans, createConsoles } from '../../source/actions/consoles.ts';
+import { type ConsoleDependencies, createConsoles } from '../../source/actions/consoles.ts';
 import { StackError } from '../../source/base/errors.ts';
-import type { System } from '../../source/base/topology.ts';
+import type { SystemName } from '../../source/base/topology.ts';
 import type { Access, ContainerDetails } from '../../source/engine/types.ts';
 import type { ConsoleKind } from '../../source/systems/kit/console-types.ts';
 import type { Target } from '../../source/systems/kit/types.ts';
@@ -11,7 +11,7 @@ const redis: Target = { name: 'redis1', system: 'redis', member: 'redis1', conta
 
 type World = {
   readonly container?: Partial<ContainerDetails['container']>;
-  readonly system?: System | null;
+  readonly system?: SystemName | null;
   /** The programs installed in the image. */
   readonly programs?: readonly string[];
   /** The exit code of `docker --version`. */
@@ -43,7 +43,7 @@ function world({
           },
         ];
   const ran: { argv: readonly string[]; env: Readonly<Record<string, string>> }[] = [];
-  const means: ConsoleMeans = {
+  const dependencies: ConsoleDependencies = {
     engine: {
       inspect: async () => (after === null ? null : { ...details, container: { ...details.container, ...after } }),
       control: {
@@ -62,7 +62,7 @@ function world({
       },
     }),
   };
-  const consoles = createConsoles(async () => means);
+  const consoles = createConsoles(async () => dependencies);
   const opened = async (kind: ConsoleKind, subject: Target = redis) => {
     const found = await consoles.find(kind, subject);
     return { found, end: await found.run(new AbortController().signal) };
@@ -70,7 +70,7 @@ function world({
   return { consoles, opened, ran };
 }
 
-const why = async (found: Promise<unknown>): Promise<string> => {
+const errorMessageOf = async (found: Promise<unknown>): Promise<string> => {
   const error = await found.then(
     () => null,
     (thrown: unknown) => thrown,
@@ -94,7 +94,7 @@ describe('the best available shell is chosen', () => {
   });
 
   test('an image without a shell is reported', async () => {
-    expect(await why(world({ programs: [] }).opened('shell'))).toBe(
+    expect(await errorMessageOf(world({ programs: [] }).opened('shell'))).toBe(
       'the image of redis1 has no shell (somebody/something)',
     );
   });
@@ -155,7 +155,7 @@ describe('a console that cannot open reports why and what to do', () => {
     ],
   ])('%s', async (_name, given, kind, subject, sentence) => {
     const { opened, ran } = world(given);
-    expect(await why(opened(kind, subject))).toBe(sentence);
+    expect(await errorMessageOf(opened(kind, subject))).toBe(sentence);
     expect(ran).toEqual([]);
   });
 });

@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
 import { recreateActions } from '../../source/actions/container-recreate.ts';
-import type { Control } from '../../source/engine/types.ts';
+import type { ContainerControl } from '../../source/engine/types.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
-import { containing, having, healthySnapshot, missing, stopped } from '../helpers/snapshots.ts';
-import { fakeMeans, seeing, service } from './fake-means.ts';
+import { having, healthySnapshot, missing, stopped, withContainerFields } from '../helpers/snapshots.ts';
+import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
 
 const all = [...containerActions, ...recreateActions];
-const named = (id: string): Action => {
+const findAction = (id: string): Action => {
   const found = all.find((action) => action.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
 
 /** A healthy stack whose members respond again as soon as they are restarted. */
-function world(control: Partial<Control> = {}) {
-  const fake: ReturnType<typeof fakeMeans> = fakeMeans(healthySnapshot(), {
+function world(control: Partial<ContainerControl> = {}) {
+  const fake: ReturnType<typeof fakeActionDependencies> = fakeActionDependencies(healthySnapshot(), {
     control: { restart: async () => fake.change(healthySnapshot()), ...control },
   });
   return fake;
@@ -24,8 +24,8 @@ function world(control: Partial<Control> = {}) {
 
 test('several containers restart one by one, with the sync standby last among the replicas', async () => {
   const { calls, running } = world();
-  const given = running([service('patroni1'), service('patroni3')]);
-  expect(await named('container.restart').run(given)).toBe('patroni3 and patroni1 restarted');
+  const given = running([serviceTarget('patroni1'), serviceTarget('patroni3')]);
+  expect(await findAction('container.restart').run(given)).toBe('patroni3 and patroni1 restarted');
   expect(calls).toEqual(['restart paws-patroni3-1', 'restart paws-patroni1-1']);
   expect(given.said).toEqual(['patroni3 restarts', 'patroni3 restarted', 'patroni1 restarts', 'patroni1 restarted']);
 });
@@ -33,9 +33,9 @@ test('several containers restart one by one, with the sync standby last among th
 test('the next restart waits until the previous container is healthy again', async () => {
   const restarted = Promise.withResolvers<void>();
   const fake = world({ restart: async () => restarted.resolve() });
-  const done = named('container.restart').run(fake.running([service('redis2'), service('redis3')]));
+  const done = findAction('container.restart').run(fake.running([serviceTarget('redis2'), serviceTarget('redis3')]));
   await restarted.promise;
-  fake.change(having(healthySnapshot(), containing('redis2', { health: 'starting' })));
+  fake.change(having(healthySnapshot(), withContainerFields('redis2', { health: 'starting' })));
   expect(fake.calls).toEqual(['restart paws-redis2-1']);
   fake.change(healthySnapshot());
   await expect.poll(() => fake.calls).toEqual(['restart paws-redis2-1', 'restart paws-redis3-1']);
@@ -47,8 +47,8 @@ test('an aborted restart reports which containers were restarted and which were 
   const stop = new AbortController();
   const fake = world({ restart: async () => stop.abort(new Error('enough')) });
   const { signal } = stop;
-  const given = fake.running([service('redis2'), service('redis3')], { signal });
-  await expect(named('container.restart').run(given)).rejects.toThrow(
+  const given = fake.running([serviceTarget('redis2'), serviceTarget('redis3')], { signal });
+  await expect(findAction('container.restart').run(given)).rejects.toThrow(
     'stopped: redis2 restarted; redis3 left as it was',
   );
   expect(fake.calls).toEqual(['restart paws-redis2-1']);
@@ -56,45 +56,52 @@ test('an aborted restart reports which containers were restarted and which were 
 
 test('a container that does not recover is reported with the timeout', async () => {
   const fake = world({ restart: async () => fake.change(having(healthySnapshot(), stopped('redis2'))) });
-  await expect(named('container.restart').run(fake.running([service('redis2')]))).rejects.toThrow(
+  await expect(findAction('container.restart').run(fake.running([serviceTarget('redis2')]))).rejects.toThrow(
     'not within 120 s: redis2 is healthy again',
   );
 });
 
 test('choosing to cancel sends nothing', async () => {
   const { calls, running } = world();
-  const left = await named('container.stop').run(running([service('etcd1')], { choice: 'leave' }));
+  const left = await findAction('container.stop').run(running([serviceTarget('etcd1')], { choice: 'leave' }));
   expect([left, calls]).toEqual(['left as it was', []]);
 });
 
 test('remove stops the container first and keeps its volumes', async () => {
   const { calls, running } = world();
-  await named('container.remove').run(running([service('sentinel3')]));
+  await findAction('container.remove').run(running([serviceTarget('sentinel3')]));
   expect(calls).toEqual(['stop paws-sentinel3-1', 'cli rm paws-sentinel3-1']);
 });
 
-const nameless = 'a'.repeat(64);
+const anonymousVolume = 'a'.repeat(64);
 test.each<[string, readonly string[], string | null]>([
-  ['remove', [`volume ${nameless} /data`, 'bind - /etc/redis/redis.conf'], 'leave'],
+  ['remove', [`volume ${anonymousVolume} /data`, 'bind - /etc/redis/redis.conf'], 'leave'],
   ['remove', ['volume paws_redis2 /data'], null],
   ['remove', ['bind - /data'], null],
   ['recreate', ['bind - /usr/local/etc/redis/redis.conf'], 'leave'],
-  ['recreate', [`volume ${nameless} /data`], null], // Compose reuses the anonymous volume
+  ['recreate', [`volume ${anonymousVolume} /data`], null], // Compose reuses the anonymous volume
 ])('%s with mounts %j: the default choice is %s', async (verb, mounted, expected) => {
   const mounts = mounted.map((words) => {
     const [type = '', name = '', destination = ''] = words.split(' ');
     return { type, name: name === '-' ? null : name, destination };
   });
   const container = { name: 'paws-redis2-1', service: 'redis2', image: 'redis:7' };
-  const { means, running } = fakeMeans(healthySnapshot(), { containers: [containerWith({ mounts, container })] });
-  const { effects, choices } = await named(`container.${verb}`).preview({ ...running([service('redis2')]), means });
+  const { means, running } = fakeActionDependencies(healthySnapshot(), {
+    containers: [containerWith({ mounts, container })],
+  });
+  const { effects, choices } = await findAction(`container.${verb}`).preview({
+    ...running([serviceTarget('redis2')]),
+    means,
+  });
   expect(choices[0]?.id).toBe(expected ?? 'go');
   expect(effects.includes('redis2 has no volume for its data, which is gone then.')).toBe(expected !== null);
 });
 
 test('restart is the first action offered for a running container', () => {
-  const seen = seeing(healthySnapshot());
-  expect(all.find((action) => action.unavailable(service('redis2'), seen) === null)?.id).toBe('container.restart');
+  const seen = stateFromSnapshot(healthySnapshot());
+  expect(all.find((action) => action.unavailable(serviceTarget('redis2'), seen) === null)?.id).toBe(
+    'container.restart',
+  );
 });
 
 test.each([
@@ -111,6 +118,8 @@ test.each([
     having(healthySnapshot(), stopped('redis2')),
     having(healthySnapshot(), missing('redis2')),
   ];
-  const why = worlds.map((snapshot) => named(`container.${verb}`).unavailable(service('redis2'), seeing(snapshot)));
+  const why = worlds.map((snapshot) =>
+    findAction(`container.${verb}`).unavailable(serviceTarget('redis2'), stateFromSnapshot(snapshot)),
+  );
   expect(why).toEqual(expected);
 });

@@ -1,19 +1,23 @@
 import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { Preview } from '../../source/systems/kit/types.ts';
+import type { ActionPreview } from '../../source/systems/kit/types.ts';
 import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
-import { fakeMeans, seeing, service } from './fake-means.ts';
+import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
 
 /** Previews the container action `verb` (stop, pause, restart) on these services. */
-function previewOf(verb: string, names: readonly string[], snapshot: Snapshot = healthySnapshot()): Promise<Preview> {
+function previewOf(
+  verb: string,
+  names: readonly string[],
+  snapshot: Snapshot = healthySnapshot(),
+): Promise<ActionPreview> {
   const action = containerActions.find(({ id }) => id === `container.${verb}`);
   if (action === undefined) throw new Error(`no container.${verb}`);
-  const { means } = fakeMeans(snapshot);
-  return action.preview({ targets: names.map(service), input: '', seen: seeing(snapshot), means });
+  const { means } = fakeActionDependencies(snapshot);
+  return action.preview({ targets: names.map(serviceTarget), input: '', seen: stateFromSnapshot(snapshot), means });
 }
 
-const labels = ({ choices }: Preview) => choices.map(({ label }) => label);
+const labels = ({ choices }: ActionPreview) => choices.map(({ label }) => label);
 
 test('stopping the Patroni leader shows the downtime and defaults to a switchover first', async () => {
   const preview = await previewOf('stop', ['patroni2']);

@@ -1,16 +1,22 @@
 import { StackError } from '../../source/base/errors.ts';
 import type { Reading } from '../../source/base/reading.ts';
-import type { System } from '../../source/base/topology.ts';
-import type { Access, ContainerDetails, Control, Engine } from '../../source/engine/types.ts';
+import type { SystemName } from '../../source/base/topology.ts';
+import type { Access, ContainerControl, ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { ActionMeans, ComposeMeans, Running, Seen, Target } from '../../source/systems/kit/types.ts';
+import type {
+  ActionDependencies,
+  ActionRunContext,
+  ComposeDependencies,
+  StackState,
+  Target,
+} from '../../source/systems/kit/types.ts';
 import { fakeControl } from '../helpers/fake-control.ts';
 
-export const seeing = (snapshot: Snapshot): Seen => ({ snapshot, report: report(snapshot) });
+export const stateFromSnapshot = (snapshot: Snapshot): StackState => ({ snapshot, report: report(snapshot) });
 
 /** Returns the snapshot as if every healthy member had just responded. */
-function heard(snapshot: Snapshot): Snapshot {
+function withFreshReadings(snapshot: Snapshot): Snapshot {
   const at = Date.now() + 1;
   const fresh = <T>(reading: Reading<T>): Reading<T> => (reading.status === 'ok' ? { ...reading, at } : reading);
   const rows = <R extends { readonly reading: Reading<unknown> }>(all: readonly R[] | null) =>
@@ -26,24 +32,24 @@ function heard(snapshot: Snapshot): Snapshot {
 }
 
 type Parts = {
-  readonly control?: Partial<Control>;
+  readonly control?: Partial<ContainerControl>;
   readonly access?: readonly Access[];
-  readonly compose?: ComposeMeans;
+  readonly compose?: ComposeDependencies;
   readonly containers?: readonly ContainerDetails[];
 };
 
 /** Fake action dependencies backed by a snapshot that refreshes constantly. `change` replaces it; calls are recorded. */
-export function fakeMeans(
+export function fakeActionDependencies(
   snapshot: Snapshot,
   { control: parts = {}, access = [], compose, containers = [] }: Parts = {},
 ) {
-  let world = seeing(snapshot);
-  const looking = new Set<() => void>();
+  let world = stateFromSnapshot(snapshot);
+  const waiters = new Set<() => void>();
   const { control, calls } = fakeControl(parts);
   const refuse = async (): Promise<never> => {
     throw new StackError('precondition', 'there is no Compose here to ask');
   };
-  const means: ActionMeans = {
+  const means: ActionDependencies = {
     engine: { address: 'fake:', control, list: async () => containers } as unknown as Engine,
     env: {},
     project: 'paws',
@@ -52,13 +58,13 @@ export function fakeMeans(
     seen: () => world,
     until: (fulfilled, { deadlineMs, what, signal }) =>
       new Promise((resolve, reject) => {
-        const look = () => {
+        const check = () => {
           if (fulfilled(world)) settle(() => resolve(world));
         };
         const settle = (finish: () => void) => {
           clearTimeout(timer);
           clearInterval(answers);
-          looking.delete(look);
+          waiters.delete(check);
           signal?.removeEventListener('abort', aborted);
           finish();
         };
@@ -66,13 +72,13 @@ export function fakeMeans(
         const late = () =>
           settle(() => reject(new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`)));
         const answers = setInterval(() => {
-          world = seeing(heard(world.snapshot));
-          look();
+          world = stateFromSnapshot(withFreshReadings(world.snapshot));
+          check();
         }, 5);
         const timer = setTimeout(late, Math.min(deadlineMs, 300));
         signal?.addEventListener('abort', aborted);
-        looking.add(look);
-        look();
+        waiters.add(check);
+        check();
       }),
     compose: async () => compose ?? refuse(),
     cli: async (argv) => {
@@ -91,11 +97,14 @@ export function fakeMeans(
     /** Every call made to the engine, Compose and the journal. */
     calls,
     change(next: Snapshot) {
-      world = seeing(next);
-      for (const look of looking) look();
+      world = stateFromSnapshot(next);
+      for (const check of waiters) check();
     },
     /** Builds the argument of an action's `run`. */
-    running(targets: readonly Target[], more: Partial<Running> = {}): Running & { readonly said: string[] } {
+    running(
+      targets: readonly Target[],
+      more: Partial<ActionRunContext> = {},
+    ): ActionRunContext & { readonly said: string[] } {
       const said: string[] = [];
       const say = (text: string) => said.push(text);
       const signal = new AbortController().signal;
@@ -105,9 +114,9 @@ export function fakeMeans(
 }
 
 /** The action target for a service's container, as a menu row would provide it. */
-export const service = (name: string): Target => {
-  const system = /^(etcd|patroni|redis|sentinel|haproxy|pgbouncer)/.exec(name)?.[0] as System | undefined;
+export const serviceTarget = (name: string): Target => {
+  const system = /^(etcd|patroni|redis|sentinel|haproxy|pgbouncer)/.exec(name)?.[0] as SystemName | undefined;
   return { name, system: system ?? null, member: system === undefined ? null : name, container: `paws-${name}-1` };
 };
 
-export const cluster = (system: System): Target => ({ name: system, system, member: null, container: null });
+export const clusterTarget = (system: SystemName): Target => ({ name: system, system, member: null, container: null });

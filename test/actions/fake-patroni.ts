@@ -1,25 +1,25 @@
 import type { Access } from '../../source/engine/types.ts';
 import { startHttp } from '../drills/fake-etcd.ts';
-import { three } from '../drills/signals.ts';
+import { threeMembersOf } from '../drills/signals.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
-export type Asked = { readonly member: string; readonly request: string; readonly body: unknown };
+export type RecordedPatroniRequest = { readonly member: string; readonly request: string; readonly body: unknown };
 
 /** A fake Patroni REST API on three members. `say` answers GET requests; all other requests are recorded. */
 export async function fakePatroni(options: {
   readonly config?: object;
   readonly say?: (member: string, path: string) => object;
-  readonly onChange?: (asked: Asked) => { readonly status?: number; readonly body: unknown };
-}): Promise<{ access: readonly Access[]; changes: Asked[] }> {
+  readonly onChange?: (recorded: RecordedPatroniRequest) => { readonly status?: number; readonly body: unknown };
+}): Promise<{ access: readonly Access[]; changes: RecordedPatroniRequest[] }> {
   const { config = {}, say = () => ({}), onChange = () => ({ body: 'done' }) } = options;
-  const changes: Asked[] = [];
+  const changes: RecordedPatroniRequest[] = [];
   const access: Access[] = [];
-  for (const member of three('patroni')) {
+  for (const member of threeMembersOf('patroni')) {
     const { port } = await startHttp((path, body, _response, { method }) => {
       if (method === 'GET') return { body: path === '/config' ? config : say(member.name, path) };
-      const asked = { member: member.name, request: `${method} ${path}`, body };
-      changes.push(asked);
-      return onChange(asked);
+      const recorded = { member: member.name, request: `${method} ${path}`, body };
+      changes.push(recorded);
+      return onChange(recorded);
     });
     access.push({ ...accessTo(port, 'patroni'), member, credentials: { username: 'patroni', password: 'hush-hush' } });
   }

@@ -1,5 +1,5 @@
 import type { Access } from '../../source/engine/types.ts';
-import { three } from '../drills/signals.ts';
+import { threeMembersOf } from '../drills/signals.ts';
 import { type Reply, startRedis } from '../systems/fake-redis.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
@@ -39,7 +39,7 @@ export async function startSentinels({ failover = 'OK' as Reply, alone = false }
     return 'OK';
   };
   const queue = { name: 'redis-queue4', system: 'redis', container: 'redis-queue4', aliases: ['10.0.0.4'] } as const;
-  for (const member of [...three('redis'), ...(alone ? [queue] : [])]) {
+  for (const member of [...threeMembersOf('redis'), ...(alone ? [queue] : [])]) {
     const first = member.name === master || member === queue;
     const node: FakeNode = {
       role: first ? 'master' : 'slave',

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Acting, withActions } from '../helpers/acting.ts';
-import { callWriter } from '../helpers/outside-writer.ts';
+import { type ActionDriver, withActions } from '../helpers/acting.ts';
+import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { ensureStack } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 // Maintenance on a stack that is in use: each action is started as the UI would, while a plain script writes.
 
-let acting: Acting;
+let acting: ActionDriver;
 let release: () => void;
 let closed: Promise<void>;
 let before: number;
@@ -15,7 +15,7 @@ beforeAll(async () => {
   await ensureStack();
   const open = Promise.withResolvers<void>();
   release = open.resolve;
-  acting = await new Promise<Acting>((resolve, reject) => {
+  acting = await new Promise<ActionDriver>((resolve, reject) => {
     closed = withActions((opened) => {
       resolve(opened);
       return open.promise;
@@ -89,14 +89,14 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
   const startedAt = new Map(acting.seen().report.containers.map((row) => [row.name, row.startedAt]));
   const leader = patroni()?.leader ?? '';
   await acting.until(({ report }) => report.verdict.level === 'ok', 'the stack is ok');
-  const writer = await callWriter();
+  const writer = await startOutsideWriter();
   try {
     const { progress, ms } = await acting.act('patroni.rolling-restart');
     expect(progress).toMatchObject({ stage: 'done' });
     const { postgres } = await writer.stop();
     await annotate(`restarted one by one in ${ms} ms, ${postgres.longestGap.ms} ms without a write`);
     expect(postgres.lost).toBe(0);
-    within(postgres.longestGap.ms, 5_000);
+    expectWithinMs(postgres.longestGap.ms, 5_000);
     const restarted = acting
       .seen()
       .report.containers.filter((row) => row.role === 'patroni' && row.startedAt !== startedAt.get(row.name));

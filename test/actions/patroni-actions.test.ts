@@ -1,21 +1,24 @@
 import { expect, test } from 'vitest';
-import { openCatalogue } from '../../source/actions/catalogue.ts';
+import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
-import { claiming, having, healthySnapshot } from '../helpers/snapshots.ts';
-import { cluster, fakeMeans, service } from './fake-means.ts';
+import { having, healthySnapshot, withMemberStatus } from '../helpers/snapshots.ts';
+import { clusterTarget, fakeActionDependencies, serviceTarget } from './fake-means.ts';
 import { fakePatroni } from './fake-patroni.ts';
 
-const catalogue = await openCatalogue();
+const catalogue = await loadActionCatalogue();
 
-const named = (id: string): Action => {
+const findAction = (id: string): Action => {
   const found = catalogue.find((action) => action.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
 
 const pending = (...names: readonly string[]): Snapshot =>
-  having(healthySnapshot(), ...names.map((name) => claiming('patroni', name, () => ({ pendingRestart: true }))));
+  having(
+    healthySnapshot(),
+    ...names.map((name) => withMemberStatus('patroni', name, () => ({ pendingRestart: true }))),
+  );
 
 test('the requests sent are exactly those shown in the preview', async () => {
   const patroni = await fakePatroni({
@@ -24,11 +27,11 @@ test('the requests sent are exactly those shown in the preview', async () => {
       return { body: 'restarted successfully' };
     },
   });
-  const fake = fakeMeans(healthySnapshot(), patroni);
-  const targets = [service('patroni3'), service('patroni1')];
+  const fake = fakeActionDependencies(healthySnapshot(), patroni);
+  const targets = [serviceTarget('patroni3'), serviceTarget('patroni1')];
   const given = fake.running(targets);
-  const { literal } = await named('patroni.restart').preview(given);
-  await named('patroni.restart').run(given);
+  const { literal } = await findAction('patroni.restart').preview(given);
+  await findAction('patroni.restart').run(given);
   expect(literal).toEqual(['POST /restart {}   # at patroni3', 'POST /restart {}   # at patroni1']);
   expect(patroni.changes).toEqual([
     { member: 'patroni3', request: 'POST /restart', body: {} },
@@ -37,12 +40,12 @@ test('the requests sent are exactly those shown in the preview', async () => {
 });
 
 test('a value typed by the user is sent, but redacted on the timeline because it may be a secret', async () => {
-  let looks = 0;
-  const patroni = await fakePatroni({ say: () => ({ dcs_last_seen: looks++ }) });
+  let polls = 0;
+  const patroni = await fakePatroni({ say: () => ({ dcs_last_seen: polls++ }) });
   const input = 'standby_cluster.restore_command = KEY=hush fetch';
-  const given = fakeMeans(healthySnapshot(), patroni).running([cluster('patroni')], { input });
-  const { kept } = await named('patroni.edit').preview(given);
-  const result = await named('patroni.edit').run(given);
+  const given = fakeActionDependencies(healthySnapshot(), patroni).running([clusterTarget('patroni')], { input });
+  const { kept } = await findAction('patroni.edit').preview(given);
+  const result = await findAction('patroni.edit').run(given);
   expect(patroni.changes[0]?.body).toEqual({ standby_cluster: { restore_command: 'KEY=hush fetch' } });
   expect(kept).toEqual(['PATCH /config {"standby_cluster":{"restore_command":"…"}}']);
   expect([...given.said, result].join()).not.toContain('hush');
@@ -57,8 +60,8 @@ test('pending restarts run on the replicas first and on the leader last', async 
       return { body: 'restarted successfully' };
     },
   });
-  const fake = fakeMeans(pending(...left), patroni);
-  const result = await named('patroni.restart-pending').run(fake.running([cluster('patroni')]));
+  const fake = fakeActionDependencies(pending(...left), patroni);
+  const result = await findAction('patroni.restart-pending').run(fake.running([clusterTarget('patroni')]));
   expect(patroni.changes.map(({ member, body }) => `${member} ${JSON.stringify(body)}`)).toEqual([
     'patroni3 {"restart_pending":true}',
     'patroni2 {"restart_pending":true}',
@@ -76,8 +79,8 @@ test('after a setting is lowered, a replica that is still pending restarts again
       return { body: 'restarted successfully' };
     },
   });
-  const fake = fakeMeans(pending(...left), patroni);
-  await named('patroni.restart-pending').run(fake.running([cluster('patroni')]));
+  const fake = fakeActionDependencies(pending(...left), patroni);
+  await findAction('patroni.restart-pending').run(fake.running([clusterTarget('patroni')]));
   expect(patroni.changes.map(({ member }) => member)).toEqual(['patroni3', 'patroni2', 'patroni1', 'patroni3']);
 });
 
@@ -85,49 +88,51 @@ test('a rejected request is reported with Patroni’s own message', async () => 
   const patroni = await fakePatroni({
     onChange: () => ({ status: 503, body: 'restart conditions are not satisfied' }),
   });
-  const { running } = fakeMeans(healthySnapshot(), patroni);
-  await expect(named('patroni.restart').run(running([service('patroni3')]))).rejects.toThrow(
+  const { running } = fakeActionDependencies(healthySnapshot(), patroni);
+  await expect(findAction('patroni.restart').run(running([serviceTarget('patroni3')]))).rejects.toThrow(
     /patroni3 .* said no: HTTP 503, restart conditions are not satisfied/,
   );
 });
 
 test('entering maintenance mode completes only when every member reports it', async () => {
   const patroni = await fakePatroni({});
-  const fake = fakeMeans(healthySnapshot(), patroni);
-  const done = named('patroni.pause').run(fake.running([cluster('patroni')]));
+  const fake = fakeActionDependencies(healthySnapshot(), patroni);
+  const done = findAction('patroni.pause').run(fake.running([clusterTarget('patroni')]));
   await expect
     .poll(() => patroni.changes)
     .toEqual([{ member: 'patroni2', request: 'PATCH /config', body: { pause: true } }]);
-  const says = (name: string) => claiming('patroni', name, () => ({ paused: true }));
+  const reportsPaused = (name: string) => withMemberStatus('patroni', name, () => ({ paused: true }));
   let ended = false;
   done.finally(() => {
     ended = true;
   });
-  fake.change(having(healthySnapshot(), says('patroni1'), says('patroni2')));
+  fake.change(having(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2')));
   expect(ended).toBe(false);
-  fake.change(having(healthySnapshot(), says('patroni1'), says('patroni2'), says('patroni3')));
+  fake.change(
+    having(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2'), reportsPaused('patroni3')),
+  );
   expect(await done).toBe('Patroni is in maintenance mode: nothing is failed over');
 });
 
 test('reinitialising a replica completes when its PostgreSQL has restarted and is streaming', async () => {
-  let looks = 0;
+  let polls = 0;
   const patroni = await fakePatroni({
-    say: () => ({ postmaster_start_time: looks++ < 2 ? 'before' : 'after', replication_state: 'streaming' }),
+    say: () => ({ postmaster_start_time: polls++ < 2 ? 'before' : 'after', replication_state: 'streaming' }),
     onChange: () => {
       fake.change(healthySnapshot());
       return { body: 'reinitialize started' };
     },
   });
-  const fake = fakeMeans(healthySnapshot(), patroni);
-  const result = await named('patroni.reinitialise').run(fake.running([service('patroni3')]));
+  const fake = fakeActionDependencies(healthySnapshot(), patroni);
+  const result = await findAction('patroni.reinitialise').run(fake.running([serviceTarget('patroni3')]));
   expect(patroni.changes).toEqual([{ member: 'patroni3', request: 'POST /reinitialize', body: { force: true } }]);
-  expect([result, looks]).toEqual(['patroni3 has a new copy of the data and streams', 3]);
+  expect([result, polls]).toEqual(['patroni3 has a new copy of the data and streams', 3]);
 });
 
 test('a reinitialised replica is recognised without replication_state, which Patroni 3.0.2 lacks', async () => {
   const old = having(
     healthySnapshot(),
-    claiming('patroni', 'patroni3', () => ({ version: '3.0.2', state: 'running', replicationState: null })),
+    withMemberStatus('patroni', 'patroni3', () => ({ version: '3.0.2', state: 'running', replicationState: null })),
   );
   let started = 'before';
   const patroni = await fakePatroni({
@@ -137,19 +142,21 @@ test('a reinitialised replica is recognised without replication_state, which Pat
       return { body: 'reinitialize started' };
     },
   });
-  const running = fakeMeans(old, patroni).running([service('patroni3')]);
-  expect(await named('patroni.reinitialise').run(running)).toBe('patroni3 has a new copy of the data and streams');
+  const running = fakeActionDependencies(old, patroni).running([serviceTarget('patroni3')]);
+  expect(await findAction('patroni.reinitialise').run(running)).toBe('patroni3 has a new copy of the data and streams');
 });
 
 test('the leader is never reinitialised', () => {
-  const { seen } = fakeMeans(healthySnapshot()).running([]);
-  expect(named('patroni.reinitialise').unavailable(service('patroni2'), seen)).toBe('it leads: only a replica can');
+  const { seen } = fakeActionDependencies(healthySnapshot()).running([]);
+  expect(findAction('patroni.reinitialise').unavailable(serviceTarget('patroni2'), seen)).toBe(
+    'it leads: only a replica can',
+  );
 });
 
 test('a switchover offers only the candidates that Patroni would accept', async () => {
   const patroni = await fakePatroni({});
-  const { running } = fakeMeans(healthySnapshot(), patroni);
-  const preview = await named('patroni.switchover').preview(running([cluster('patroni')]));
+  const { running } = fakeActionDependencies(healthySnapshot(), patroni);
+  const preview = await findAction('patroni.switchover').preview(running([clusterTarget('patroni')]));
   expect(preview.choices).toEqual([{ id: 'patroni1', label: 'to patroni1 (sync standby)' }]);
   expect(preview.effects[1]).toBe('patroni3: not a sync standby, so Patroni would refuse to promote it.');
 });

@@ -1,24 +1,24 @@
 import { expect, test } from 'vitest';
-import { operated } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operated.ts';
 import { rollingRestart } from '../../source/actions/rolling-restart.ts';
 import { freezeActions } from '../../source/actions/stack-freeze.ts';
 import { upDownActions } from '../../source/actions/stack-up-down.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { Action, ComposeMeans, Target } from '../../source/systems/kit/types.ts';
+import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
-import { containing, having, healthySnapshot, missing, noLeader, stopped } from '../helpers/snapshots.ts';
-import { cluster, fakeMeans, seeing } from './fake-means.ts';
+import { having, healthySnapshot, missing, noLeader, stopped, withContainerFields } from '../helpers/snapshots.ts';
+import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake-means.ts';
 
-const rollingRestarts = (await operated()).map(rollingRestart);
+const rollingRestarts = (await loadOperableSystems()).map(rollingRestart);
 const stack: Target = { name: 'paws', system: null, member: null, container: null };
-const named = (id: string): Action => {
+const findAction = (id: string): Action => {
   const found = [...freezeActions, ...upDownActions, ...rollingRestarts].find((action) => action.id === id);
   if (found === undefined) throw new Error(`no ${id}`);
   return found;
 };
 
-function compose(ran: string[]): ComposeMeans {
+function compose(ran: string[]): ComposeDependencies {
   const core = ['etcd1', 'etcd2', 'etcd3', 'patroni2', 'redis1'].map(
     (name) => `  ${name}: {image: x, profiles: [minimal, full]}\n`,
   );
@@ -27,29 +27,32 @@ function compose(ran: string[]): ComposeMeans {
     ran.push(`compose ${profiles.join('+')}: ${args.join(' ')}`);
     return { exitCode: 0, stdout: '', stderr: '' };
   };
-  return { project: { name: 'paws', file }, with: run } as unknown as ComposeMeans;
+  return { project: { name: 'paws', file }, with: run } as unknown as ComposeDependencies;
 }
 
 test('the stack is paused from the clients down to etcd, and resumed in reverse', async () => {
-  const { calls, running } = fakeMeans(healthySnapshot());
-  await named('stack.pause').run(running([stack]));
+  const { calls, running } = fakeActionDependencies(healthySnapshot());
+  await findAction('stack.pause').run(running([stack]));
   const order = calls.map((call) => /^pause paws-([a-z]+)/.exec(call)?.[1]);
   expect([...new Set(order)]).toEqual(['backend', 'sentinel', 'redis', 'patroni', 'etcd']);
   expect(order).toHaveLength(13);
 
   const services = healthySnapshot().containers.map(({ service }) => service ?? '');
-  const frozen = having(healthySnapshot(), ...services.map((service) => containing(service, { state: 'paused' })));
-  const thawing = fakeMeans(frozen, {
+  const frozen = having(
+    healthySnapshot(),
+    ...services.map((service) => withContainerFields(service, { state: 'paused' })),
+  );
+  const thawing = fakeActionDependencies(frozen, {
     control: { unpause: async (id) => (id === 'paws-backend-1' ? thawing.change(healthySnapshot()) : undefined) },
   });
-  expect(await named('stack.resume').run(thawing.running([stack]))).toBe('the stack goes on: 13 containers');
+  expect(await findAction('stack.resume').run(thawing.running([stack]))).toBe('the stack goes on: 13 containers');
   expect(thawing.calls).toEqual(calls.toReversed().map((call) => call.replace('pause', 'unpause')));
 });
 
 test('an aborted pause reports its progress and how to recover', async () => {
   const stop = new AbortController();
-  const { running } = fakeMeans(healthySnapshot(), { control: { pause: async () => stop.abort() } });
-  await expect(named('stack.pause').run(running([stack], { signal: stop.signal }))).rejects.toThrow(
+  const { running } = fakeActionDependencies(healthySnapshot(), { control: { pause: async () => stop.abort() } });
+  await expect(findAction('stack.pause').run(running([stack], { signal: stop.signal }))).rejects.toThrow(
     'stopped: 1 of 13 containers are paused; resume the stack',
   );
 });
@@ -57,10 +60,10 @@ test('an aborted pause reports its progress and how to recover', async () => {
 test('stopped containers are started and missing ones are created by Compose', async () => {
   const snapshot = having(healthySnapshot(), stopped('redis2'), missing('sentinel3'));
   const ran: string[] = [];
-  const fake = fakeMeans(snapshot, { compose: compose(ran) });
+  const fake = fakeActionDependencies(snapshot, { compose: compose(ran) });
   const given = fake.running([stack], { say: () => fake.change(healthySnapshot()) });
-  const { literal } = await named('stack.up').preview(given);
-  expect(await named('stack.up').run(given)).toBe('2 containers started, everything is ok');
+  const { literal } = await findAction('stack.up').preview(given);
+  expect(await findAction('stack.up').run(given)).toBe('2 containers started, everything is ok');
   expect(fake.calls).toEqual(['start paws-redis2-1']);
   expect(ran).toEqual(['compose minimal+full: up --detach --no-build --no-recreate sentinel3']);
   expect(literal).toEqual([
@@ -70,22 +73,22 @@ test('stopped containers are started and missing ones are created by Compose', a
 });
 
 test('a stack that does not become healthy times out with the reason', async () => {
-  const sick = having(healthySnapshot(), stopped('redis2'), noLeader);
-  const { running } = fakeMeans(sick);
-  await expect(named('stack.up').run(running([stack]))).rejects.toThrow(
+  const unhealthy = having(healthySnapshot(), stopped('redis2'), noLeader);
+  const { running } = fakeActionDependencies(unhealthy);
+  await expect(findAction('stack.up').run(running([stack]))).rejects.toThrow(
     /^not within 180 s: everything is ok: no leader/,
   );
 });
 
 test('taking the stack down proceeds even if leadership cannot be moved', async () => {
   const ran: string[] = [];
-  const fake = fakeMeans(having(healthySnapshot(), noLeader), { compose: compose(ran) });
+  const fake = fakeActionDependencies(having(healthySnapshot(), noLeader), { compose: compose(ran) });
   const given = fake.running([stack]);
-  const preview = await named('stack.down').preview(given);
+  const preview = await findAction('stack.down').preview(given);
   expect(preview.effects[0]).toMatch(
     /^All 13 containers are stopped and removed: .* Volumes, and so the data, stay\.$/,
   );
-  expect(await named('stack.down').run(given)).toBe('13 containers removed; volumes stay');
+  expect(await findAction('stack.down').run(given)).toBe('13 containers removed; volumes stay');
   expect(ran).toEqual(['compose minimal+full: down --remove-orphans']);
 });
 
@@ -95,19 +98,19 @@ test('taking the stack down stops non-core services first, so that none of them 
     containerWith({ container: { id: service, service, state: 'running' } }),
   );
   const stops = { stop: async (id: string) => void ran.push(`stop ${id}`) };
-  const fake = fakeMeans(healthySnapshot(), { compose: compose(ran), containers, control: stops });
-  await expect(named('stack.down').run(fake.running([stack]))).rejects.toThrow(/^still there/);
+  const fake = fakeActionDependencies(healthySnapshot(), { compose: compose(ran), containers, control: stops });
+  await expect(findAction('stack.down').run(fake.running([stack]))).rejects.toThrow(/^still there/);
   expect(ran).toEqual(['stop sentinel3', 'compose minimal+full: down --remove-orphans']);
 });
 
 test('taking the stack down warns of data loss without a volume and defaults to cancelling', async () => {
   const etcd = containerWith({ mounts: [], container: { service: 'etcd1', image: 'etcd' } });
-  const fake = fakeMeans(healthySnapshot(), { compose: compose([]), containers: [etcd] });
-  const { effects, choices } = await named('stack.down').preview(fake.running([stack]));
+  const fake = fakeActionDependencies(healthySnapshot(), { compose: compose([]), containers: [etcd] });
+  const { effects, choices } = await findAction('stack.down').preview(fake.running([stack]));
   expect(effects[0]).toMatch(/ Volumes stay\.$/);
   expect(effects.at(-1)).toBe('etcd1 has no volume for its data, which is gone then.');
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'go']);
-  expect(await named('stack.down').run(fake.running([stack], { choice: 'leave' }))).toBe('left as it was');
+  expect(await findAction('stack.down').run(fake.running([stack], { choice: 'leave' }))).toBe('left as it was');
 });
 
 test.each<[string, Snapshot, string | null]>([
@@ -119,15 +122,15 @@ test.each<[string, Snapshot, string | null]>([
     'no leader: nobody holds the leader key, so nothing can be written',
   ],
 ])('a rolling restart of Patroni needs a healthy cluster: %s', async (_, snapshot, why) => {
-  const action = named('patroni.rolling-restart');
-  expect(action.unavailable(cluster('patroni'), seeing(snapshot))).toBe(why);
+  const action = findAction('patroni.rolling-restart');
+  expect(action.unavailable(clusterTarget('patroni'), stateFromSnapshot(snapshot))).toBe(why);
 });
 
 test('a rolling restart ends with the leader, which switches over first', async () => {
-  const { means, running } = fakeMeans(healthySnapshot());
+  const { means, running } = fakeActionDependencies(healthySnapshot());
   const { seen } = running([]);
-  const preview = await named('patroni.rolling-restart').preview({
-    targets: [cluster('patroni')],
+  const preview = await findAction('patroni.rolling-restart').preview({
+    targets: [clusterTarget('patroni')],
     input: '',
     seen,
     means,
@@ -142,8 +145,8 @@ test('a rolling restart ends with the leader, which switches over first', async 
 });
 
 test('Sentinels restart one by one, waiting for each', async () => {
-  const { calls, running } = fakeMeans(healthySnapshot());
-  expect(await named('sentinel.rolling-restart').run(running([cluster('sentinel')]))).toMatch(
+  const { calls, running } = fakeActionDependencies(healthySnapshot());
+  expect(await findAction('sentinel.rolling-restart').run(running([clusterTarget('sentinel')]))).toMatch(
     /^sentinel1, sentinel2 and sentinel3 restarted one by one in \d+ s$/,
   );
   expect(calls).toEqual(['restart paws-sentinel1-1', 'restart paws-sentinel2-1', 'restart paws-sentinel3-1']);

@@ -1,12 +1,12 @@
 import { beforeAll, expect, test } from 'vitest';
 import { connectionStrings } from '../../source/actions/connections.ts';
-import { operated } from '../../source/actions/operated.ts';
-import type { System } from '../../source/base/topology.ts';
+import { loadOperableSystems } from '../../source/actions/operated.ts';
+import type { SystemName } from '../../source/base/topology.ts';
 import type { Access } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
-import type { Connection } from '../../source/systems/kit/console-types.ts';
-import { cures } from '../../source/systems/patroni/clients/cures.ts';
+import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
+import { postgresClientRemedies } from '../../source/systems/patroni/clients/cures.ts';
 import { containerWith } from '../engine/containers.ts';
 import { postgresPassword } from '../helpers/postgres-server.ts';
 import { freePort } from '../helpers/programs.ts';
@@ -14,8 +14,8 @@ import { healthySnapshot } from '../helpers/snapshots.ts';
 import { type Env, installClients, node, portQuery, runners, sqlalchemy } from './runners.ts';
 import {
   installServers,
+  longPollTimeout,
   oddPassword,
-  patiently,
   postgresUser,
   silentPort,
   startEtcd,
@@ -28,7 +28,7 @@ import {
 
 beforeAll(() => Promise.all([installClients(), installServers()]).then(() => {}), 900_000);
 
-const systems = await operated();
+const systems = await loadOperableSystems();
 const healthy = report(healthySnapshot());
 const seen = {
   ...healthy,
@@ -36,7 +36,7 @@ const seen = {
   redis: healthy.redis && { ...healthy.redis, master: 'redis2', masterName: 'shop' },
 };
 
-function member(system: System, number: number, port: number, more: Partial<Access> = {}): Access {
+function member(system: SystemName, number: number, port: number, more: Partial<Access> = {}): Access {
   const name = `${system}${number}`;
   const endpoint = { via: 'published', host: '127.0.0.1', port } as const;
   return {
@@ -50,7 +50,7 @@ function member(system: System, number: number, port: number, more: Partial<Acce
 }
 
 /** Every service is named 127.0.0.1, so that the in-network strings also work from this machine. */
-function stringsFor(access: readonly Access[], address: string | null = null): readonly Connection[] {
+function stringsFor(access: readonly Access[], address: string | null = null): readonly ConnectionString[] {
   const containers = access.map(({ member: { name }, endpoint }) =>
     containerWith({
       container: { id: name, name, service: '127.0.0.1' },
@@ -61,11 +61,11 @@ function stringsFor(access: readonly Access[], address: string | null = null): r
   return connectionStrings(systems, { access, containers }, seen);
 }
 
-const textOf = (all: readonly Connection[], title: string): string =>
+const textOf = (all: readonly ConnectionString[], title: string): string =>
   all.find((one) => one.title.startsWith(title))?.secret ?? '';
 
 async function expectAllToReach(
-  all: readonly Connection[],
+  all: readonly ConnectionString[],
   portOf: (title: string) => number,
   env: Env = {},
 ): Promise<void> {
@@ -101,7 +101,9 @@ test('PostgreSQL: writers reach the primary and readers the standby', { timeout:
   ]);
   // HAProxy starts with all servers up.
   const through = () => runners.psql(textOf(all, 'through haproxy1'));
-  await expect.poll(async () => [await through(), await through()], patiently).toEqual([primary.port, primary.port]);
+  await expect
+    .poll(async () => [await through(), await through()], longPollTimeout)
+    .toEqual([primary.port, primary.port]);
 
   await expectAllToReach(all, (title) => (title.endsWith('reads') ? standby.port : primary.port));
   await expect(runners['node-postgres'](textOf(all, 'psql, libpq: writes'))).rejects.toThrow('Invalid URL');
@@ -169,7 +171,9 @@ test('every setting recommended after a drill is accepted by its clients', { tim
         const connect = () => (pool.totalCount === 0 ? pool.connect() : null);`),
     ],
   };
-  for (const setting of new Set(cures.flatMap(({ text }) => text.match(/(?<=`)\w[^`]*(?=`)/g) ?? []))) {
+  for (const setting of new Set(
+    postgresClientRemedies.flatMap(({ text }) => text.match(/(?<=`)\w[^`]*(?=`)/g) ?? []),
+  )) {
     const use = uses[/^\w+/.exec(setting)?.[0] ?? ''];
     expect(use, `${setting} has no runner`).toBeDefined();
     expect(new Set(await Promise.all(use?.(setting) ?? [])), setting).toEqual(new Set([primary.port]));
@@ -201,7 +205,7 @@ test.each([
     masterHost,
   );
   // The Sentinel list is only one property value, so append it to the full properties; the last line for a key wins.
-  const asProperties = (one: Connection): Connection =>
+  const asProperties = (one: ConnectionString): ConnectionString =>
     one.title === 'in its network: Sentinels'
       ? { ...one, secret: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.secret}` }
       : one;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { withCures } from '../../source/drills/app/cures.ts';
+import { withRemedies } from '../../source/drills/app/cures.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
 async function adviceFor(...clients: readonly string[]): Promise<string> {
   const stranded = clients.map((client) => ({ client, system: 'patroni', connections: 1, member: 'a', leader: 'b' }));
-  const { cures = [] } = await withCures({ ...patroniLeaderKill, stranded });
+  const { cures = [] } = await withRemedies({ ...patroniLeaderKill, stranded });
   for (const cure of cures) expect(Object.keys(cure)).toEqual(['of', 'text', 'source']);
   return cures.map(({ text }) => text).join('\n');
 }

@@ -15,7 +15,7 @@ import { run } from './runners.ts';
 
 /** Needs escaping in URLs, shells, string literals and .properties files. */
 export const oddPassword = ` p@ss/w:"o'r\\d"&?#%41+$(x)!é`;
-export const patiently = { timeout: 30_000 };
+export const longPollTimeout = { timeout: 30_000 };
 
 export const installServers = (): Promise<void> =>
   ensureDebianPackages(
@@ -48,7 +48,7 @@ async function start(port: number, cwd: string, program: string, ...args: readon
       .then(() => true)
       .finally(() => socket.destroy());
   };
-  await expect.poll(isOpen, patiently).toBe(true);
+  await expect.poll(isOpen, longPollTimeout).toBe(true);
 }
 
 async function listen(server: Server): Promise<number> {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { engineLost, leaderless, noLeader, silent, stopped } from '../helpers/snapshots.ts';
 import { messagesOf, type Scene } from './story.ts';
 
-const gist = (...scenes: readonly Scene[]): string[] =>
+const summarize = (...scenes: readonly Scene[]): string[] =>
   messagesOf(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
 const noQuorum = [stopped('etcd1'), stopped('etcd3'), leaderless('etcd2')];
 
@@ -33,13 +33,13 @@ test('a flapping member produces a single alert', () => {
 
 test('one slow response sends no alert, but repeated ones do', () => {
   const late: Scene[] = [[2, silent('redis3')], [5]];
-  expect(gist(...late, [30])).toEqual([]);
+  expect(summarize(...late, [30])).toEqual([]);
   expect(messagesOf(...late, [6, stopped('redis2')])).toMatchObject([{ durationMs: 5_000, members: ['redis2'] }]);
-  expect(gist(...late, ...late, ...late, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
+  expect(summarize(...late, ...late, ...late, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
 });
 
 test('a cascading failure joins the alert of its root cause', () => {
-  expect(gist([10, ...noQuorum], [20, ...noQuorum, noLeader], [5, noLeader], [20])).toEqual([
+  expect(summarize([10, ...noQuorum], [20, ...noQuorum, noLeader], [5, noLeader], [20])).toEqual([
     'opened down etcd,patroni',
     'closed ok etcd,patroni',
   ]);
@@ -47,7 +47,7 @@ test('a cascading failure joins the alert of its root cause', () => {
 
 test('a long-running alert does not hide a new failure', () => {
   const old = stopped('etcd1');
-  expect(gist([60, old], [20, old, stopped('patroni2'), noLeader], [20, old])).toEqual([
+  expect(summarize([60, old], [20, old, stopped('patroni2'), noLeader], [20, old])).toEqual([
     'opened degraded etcd',
     'opened down patroni',
     'closed ok patroni',
@@ -61,8 +61,8 @@ test('a worsening is sent quickly, an improvement only once it lasts', () => {
     [6, old, stopped('patroni2'), noLeader],
     [100, old],
   ];
-  expect(gist(...scenes)).toEqual(['opened degraded patroni', 'updated down patroni']);
-  expect(gist(...scenes, [30, old]).slice(2)).toEqual(['updated degraded patroni']);
+  expect(summarize(...scenes)).toEqual(['opened degraded patroni', 'updated down patroni']);
+  expect(summarize(...scenes, [30, old]).slice(2)).toEqual(['updated degraded patroni']);
 });
 
 test('an alert keeps its cause and start time across a restart of paws-top', () => {
@@ -92,7 +92,7 @@ test('without a cause, the text does not repeat the title, and the closing title
 });
 
 test('losing the engine does not close open alerts', () => {
-  expect(gist([10, stopped('redis3')], [60, engineLost(60_000)])).toEqual([
+  expect(summarize([10, stopped('redis3')], [60, engineLost(60_000)])).toEqual([
     'opened degraded redis',
     'opened unknown engine',
   ]);

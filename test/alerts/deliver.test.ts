@@ -4,16 +4,16 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { deliver } from '../../source/alerts/deliver.ts';
-import type { Message } from '../../source/alerts/message.ts';
+import type { AlertMessage } from '../../source/alerts/message.ts';
 import { openOutbox } from '../../source/alerts/outbox.ts';
-import { type Receiver, receiverOf } from '../../source/alerts/receivers.ts';
+import { loadReceiver, type Receiver } from '../../source/alerts/receivers.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { stopped } from '../helpers/snapshots.ts';
 import { openReceiver } from './receiver.ts';
-import { asText, messagesOf, named } from './story.ts';
+import { messagesOf, sanitizedHostileName, withHostileName } from './story.ts';
 
-const messages = messagesOf({ away: 0 }, [6, stopped('redis3'), named('redis3')], [20]);
-const [opened, closed] = messages as [Message, Message];
+const messages = messagesOf({ away: 0 }, [6, stopped('redis3'), withHostileName('redis3')], [20]);
+const [opened, closed] = messages as [AlertMessage, AlertMessage];
 const attempt = { env: process.env, deadlineMs: 10_000, onHanded() {} };
 const webhook = ({ url }: { readonly url: string }): Receiver => ({ kind: 'webhook', url, headers: {} });
 
@@ -31,7 +31,7 @@ async function outboxFor(receiver: Receiver, { path = newPath(), deadlineMs = at
     say: (text) => said.push(text),
   });
   onTestFinished(outbox.close);
-  return { ...outbox, path, said, queued: (): Message[] => JSON.parse(readFileSync(path, 'utf8')).queue };
+  return { ...outbox, path, said, queued: (): AlertMessage[] => JSON.parse(readFileSync(path, 'utf8')).queue };
 }
 
 test('names and reasons arrive as plain text at every service', async () => {
@@ -40,7 +40,11 @@ test('names and reasons arrive as plain text at every service', async () => {
     expect(await deliver({ kind, url, headers: { 'X-Secret': 'key' } }, opened, attempt)).toBeNull();
   }
   const [json, slack, teams] = requests.slice(0, 3).map(({ body }) => JSON.parse(body));
-  expect(json).toMatchObject({ stack: asText, members: [asText], reasons: [expect.stringContaining(asText)] });
+  expect(json).toMatchObject({
+    stack: sanitizedHostileName,
+    members: [sanitizedHostileName],
+    reasons: [expect.stringContaining(sanitizedHostileName)],
+  });
   expect(requests[0]?.headers).toMatchObject({ 'x-secret': 'key', 'idempotency-key': opened.id });
   expect(slack).toMatchObject({ mrkdwn: false, text: expect.stringContaining('&lt;!channel&gt; &lt;b&gt;&amp;amp;') });
   expect(slack.text).not.toMatch(/[<>\x00\x1b]/);
@@ -181,7 +185,7 @@ test('messages are still sent if the queue cannot be written to disk', async () 
 });
 
 const fromFile = (text: string, env: NodeJS.ProcessEnv = {}) =>
-  receiverOf('webhook', env, async (kind) => parseProjectFile(`notify: ${text}`, 'file', env).notify?.(kind));
+  loadReceiver('webhook', env, async (kind) => parseProjectFile(`notify: ${text}`, 'file', env).notify?.(kind));
 
 test('the environment overrides the file, and only the selected receiver’s variables must be set', async () => {
   const text = '{ slack: $UNSET, webhook: { url: "http://localhost/$KEY", header: "X-Key: $KEY" } }';

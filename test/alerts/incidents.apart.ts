@@ -1,26 +1,26 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Message } from '../../source/alerts/message.ts';
-import { callWriter } from '../helpers/outside-writer.ts';
+import type { AlertMessage } from '../../source/alerts/message.ts';
+import { startOutsideWriter } from '../helpers/outside-writer.ts';
 import { ownStack } from '../helpers/own-stack.ts';
-import { broken, eventually, healthy, okReport, status } from '../helpers/stack.ts';
-import { watched } from './watched.ts';
+import { eventually, injectFaultForTest, okReport, status, waitUntilHealthy } from '../helpers/stack.ts';
+import { setUpAlertReceiver } from './watched.ts';
 
 vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws'}-notified`));
 vi.setConfig({ testTimeout: 300_000 });
 ownStack('10.221', 22_100, ['full']);
 
 /** Injects a fault, waits for `meanwhile` and undoes the fault. Resolves with the expected opening message. */
-type Story = (begin: () => void, meanwhile: () => Promise<void>) => Promise<Partial<Message>>;
+type Scenario = (begin: () => void, meanwhile: () => Promise<void>) => Promise<Partial<AlertMessage>>;
 
 const untilWritable = (writable: boolean) =>
   eventually(async () => ((await status()).report.patroni?.writable === true) === writable || null, 60_000);
 
-const stories: Readonly<Record<string, Story>> = {
+const scenarios: Readonly<Record<string, Scenario>> = {
   async 'a killed leader'(begin, meanwhile) {
     const leader = (await okReport()).patroni?.leader ?? '';
     begin();
-    const undo = await broken('kill', leader);
+    const undo = await injectFaultForTest('kill', leader);
     await meanwhile();
     await untilWritable(true);
     await undo();
@@ -30,16 +30,16 @@ const stories: Readonly<Record<string, Story>> = {
     const replica = (await okReport()).patroni?.members.find(({ role }) => role === 'replica')?.name ?? '';
     begin();
     for (const round of [1, 2, 3]) {
-      const undo = await broken('kill', replica);
+      const undo = await injectFaultForTest('kill', replica);
       if (round === 2) await meanwhile();
       await undo();
-      if (round < 3) await healthy();
+      if (round < 3) await waitUntilHealthy();
     }
     return { cause: `${replica} killed`, level: 'degraded' };
   },
   async 'a lost quorum'(begin, meanwhile) {
     begin();
-    const undos = [await broken('kill', 'etcd2'), await broken('kill', 'etcd3')];
+    const undos = [await injectFaultForTest('kill', 'etcd2'), await injectFaultForTest('kill', 'etcd3')];
     await meanwhile();
     await untilWritable(false);
     await Promise.all(undos.map((undo) => undo()));
@@ -51,28 +51,28 @@ const stories: Readonly<Record<string, Story>> = {
   },
 };
 
-for (const [name, story] of Object.entries(stories)) {
+for (const [name, scenario] of Object.entries(scenarios)) {
   test.each([false, true])(
     `${name} is opened and closed once; receiver down and paws-top killed: %s`,
-    async (isBadDay) => {
-      const { receiver, start, told } = await watched();
-      const writer = await callWriter();
+    async (hasAlertingFaults) => {
+      const { receiver, start, told } = await setUpAlertReceiver();
+      const writer = await startOutsideWriter();
       onTestFinished(writer.remove);
       let metrics = await start();
-      if (isBadDay) receiver.down();
-      const back = isBadDay ? pause(60_000).then(receiver.up) : null;
+      if (hasAlertingFaults) receiver.down();
+      const back = hasAlertingFaults ? pause(60_000).then(receiver.up) : null;
       let from = 0;
 
-      const expected = await story(
+      const expected = await scenario(
         () => (from = Date.now()),
         async () => {
-          if (!isBadDay) return;
+          if (!hasAlertingFaults) return;
           await eventually(() => metrics.said().includes('its messages wait') || null, 30_000);
           await metrics.end('SIGKILL');
           metrics = await start();
         },
       );
-      await healthy();
+      await waitUntilHealthy();
       const tookMs = Date.now() - from;
       await back;
       const closed = await told('closed');
@@ -93,7 +93,7 @@ for (const [name, story] of Object.entries(stories)) {
       expect(Math.abs(Date.parse(closed.from) - from)).toBeLessThan(2_000);
       expect(Math.abs(closed.durationMs - tookMs)).toBeLessThan(4_000);
       expect(Math.abs(outageMs - gapMs)).toBeLessThan(2_500);
-      if (!isBadDay) expect(Math.abs(countedMs - gapMs)).toBeLessThan(2_500);
+      if (!hasAlertingFaults) expect(Math.abs(countedMs - gapMs)).toBeLessThan(2_500);
     },
   );
 }

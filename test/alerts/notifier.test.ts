@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { notify } from '../../source/alerts/notifier.ts';
 import { engineVariable, stateDir, writePrivately } from '../../source/engine/state-dir.ts';
 import { createStore } from '../../source/monitor/store.ts';
-import { ownState } from '../drills/journal-entries.ts';
+import { tempStateEnv } from '../drills/journal-entries.ts';
 import { openReceiver } from './receiver.ts';
 
 /** Starts a notifier for the project "shop" on an engine, and returns what it has logged. */
@@ -34,7 +34,7 @@ function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
 }
 
 test('same-named stacks on two engines both send alerts; on one engine the second notifier waits', async () => {
-  const [env, { url }] = [ownState(), await openReceiver()];
+  const [env, { url }] = [tempStateEnv(), await openReceiver()];
   await startNotifier(env, 'ssh://a', url).hasTurn;
   await startNotifier(env, 'ssh://b', url).hasTurn;
   const { logged } = startNotifier(env, 'ssh://a', url);
@@ -42,7 +42,7 @@ test('same-named stacks on two engines both send alerts; on one engine the secon
 });
 
 test('the queue of version 0.1.0 is taken over by the first notifier, and sent once', async () => {
-  const [env, receiver] = [ownState(), await openReceiver()];
+  const [env, receiver] = [tempStateEnv(), await openReceiver()];
   const key = createHash('sha256').update(`null ${receiver.url}`).digest('hex').slice(0, 16);
   const legacy = join(stateDir(env, 'shop'), 'alerts', `webhook-${key}`, 'outbox.json');
   const queue = [{ schema: 1, id: 'queued', title: 'shop is down', text: 'no leader' }];

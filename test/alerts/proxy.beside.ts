@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { deliver } from '../../source/alerts/deliver.ts';
-import type { Message } from '../../source/alerts/message.ts';
+import type { AlertMessage } from '../../source/alerts/message.ts';
 import { certificatesFor } from '../helpers/certificates.ts';
 import { ensureDebianPackages, freePort } from '../helpers/programs.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
@@ -16,10 +16,10 @@ import { stopped } from '../helpers/snapshots.ts';
 import { openReceiver } from './receiver.ts';
 import { messagesOf } from './story.ts';
 
-const [message] = messagesOf([6, stopped('redis3')]) as [Message];
+const [message] = messagesOf([6, stopped('redis3')]) as [AlertMessage];
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-proxy-'));
 const certificates = certificatesFor();
-const patiently = { timeout: 60_000 };
+const longPollTimeout = { timeout: 60_000 };
 const log = (): string => readFileSync(join(folder, 'log'), 'utf8');
 let address: string;
 let tlsPort: number;
@@ -41,7 +41,7 @@ afterAll(() => {
 });
 
 async function send(url: string, env: NodeJS.ProcessEnv, deadlineMs = 20_000) {
-  await expect.poll(log, patiently).toContain('Accepting connections');
+  await expect.poll(log, longPollTimeout).toContain('Accepting connections');
   return deliver({ kind: 'slack', url, headers: {} }, message, { env, deadlineMs, onHanded() {} });
 }
 
@@ -72,7 +72,7 @@ test('the built command sends an alert to an https receiver through a tunnel tha
   const env = plainEnvironment({ ...proxied, ...variables, no_proxy: '', NO_PROXY: '' });
   const child = spawn(process.execPath, [cli, ...args], { env, stdio: 'ignore' });
   onTestFinished(async () => void (child.kill('SIGKILL') && (await once(child, 'exit'))));
-  await expect.poll(() => bodies, patiently).toEqual([expect.stringContaining('cache')]);
+  await expect.poll(() => bodies, longPollTimeout).toEqual([expect.stringContaining('cache')]);
   expect(log().match(/Request .*CONNECT localhost/g)).toHaveLength(2);
   expect(log()).not.toContain('tunnelled');
 });

@@ -3,7 +3,7 @@ import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'nod
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import type { Message } from '../../source/alerts/message.ts';
+import type { AlertMessage } from '../../source/alerts/message.ts';
 
 type Request = {
   readonly path: string;
@@ -28,7 +28,7 @@ export async function openReceiver(
   return {
     url: `http://127.0.0.1:${port}/hook/s3cret`,
     requests,
-    messages: (): Message[] => requests.map(({ body }) => JSON.parse(body)),
+    messages: (): AlertMessage[] => requests.map(({ body }) => JSON.parse(body)),
     down,
     up: () => once(server.listen(port, '127.0.0.1'), 'listening'),
   };

@@ -1,8 +1,8 @@
-import { type Alert, alertsAfter, resumed } from '../../source/alerts/alert.ts';
-import { type Message, messageOf } from '../../source/alerts/message.ts';
+import { type Alert, resumeAlert, updateAlerts } from '../../source/alerts/alert.ts';
+import { type AlertMessage, toAlertMessage } from '../../source/alerts/message.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { report as assess } from '../../source/stack/assess.ts';
-import { eventsBetween, type Known } from '../../source/stack/differences.ts';
+import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import { having, healthySnapshot, type Modifier, now } from '../helpers/snapshots.ts';
 
 /** A stack state that lasts `seconds`; or `away`, a monitoring gap in seconds, after which a new process monitors. */
@@ -11,7 +11,7 @@ export type Scene = readonly [seconds: number, ...Modifier[]] | { readonly away:
 /** Yields the monitor's views for the scenes, one per second, starting with a healthy view. */
 export function* viewsOf(...scenes: readonly Scene[]) {
   let log = createEventLog();
-  let known: Known | null = null;
+  let known: DiffBaseline | null = null;
   let at = now;
   for (const scene of [[1] as Scene, ...scenes]) {
     if ('away' in scene) {
@@ -30,23 +30,23 @@ export function* viewsOf(...scenes: readonly Scene[]) {
   }
 }
 
-export function messagesOf(...scenes: readonly Scene[]): readonly Message[] {
+export function messagesOf(...scenes: readonly Scene[]): readonly AlertMessage[] {
   let alerts: readonly Alert[] = [];
   return [...viewsOf(...scenes)].flatMap((view) => {
     const kept: readonly Alert[] = JSON.parse(JSON.stringify(alerts));
-    const next = alertsAfter(view.isFirst ? kept.map((alert) => resumed(alert, view.at)) : kept, view, view.at);
+    const next = updateAlerts(view.isFirst ? kept.map((alert) => resumeAlert(alert, view.at)) : kept, view, view.at);
     alerts = next.alerts;
-    return next.news.map((news) => messageOf(news, view.report.stack));
+    return next.news.map((news) => toAlertMessage(news, view.report.stack));
   });
 }
 
-export const nasty = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1)\x1b[31m\x00\u202e\nz';
-export const asText = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1) z';
+export const hostileName = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1)\x1b[31m\x00\u202e\nz';
+export const sanitizedHostileName = '"a\\b" <!channel> <b>&amp; *[x](y)* $(exit 1) z';
 
-/** Renames the stack and the given member to `nasty`, a name full of markup and control characters. */
-export const named =
+/** Renames the stack and the given member to `hostileName`, a name full of markup and control characters. */
+export const withHostileName =
   (member: string): Modifier =>
   (snapshot) => ({
-    ...JSON.parse(JSON.stringify(snapshot).replaceAll(`"${member}"`, JSON.stringify(nasty))),
-    stack: nasty,
+    ...JSON.parse(JSON.stringify(snapshot).replaceAll(`"${member}"`, JSON.stringify(hostileName))),
+    stack: hostileName,
   });

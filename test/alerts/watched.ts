@@ -7,7 +7,7 @@ import { runMetrics } from '../metrics/running.ts';
 import { openReceiver } from './receiver.ts';
 
 /** Opens a webhook receiver and returns it with a function that starts a paws-top process that notifies it. */
-export async function watched() {
+export async function setUpAlertReceiver() {
   const receiver = await openReceiver();
   const state = mkdtempSync(join(tmpdir(), 'paws-top-alerts-'));
   onTestFinished(() => rmSync(state, { recursive: true }));

@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
-import { inTime } from '../../source/base/event-order.ts';
+import { sortEventsByTime } from '../../source/base/event-order.ts';
 import type { StackEvent } from '../../source/base/events.ts';
 
-const happened = (...times: readonly number[]): readonly StackEvent[] =>
+const eventsAt = (...times: readonly number[]): readonly StackEvent[] =>
   times.map((at, id) => ({
     ...{ id, at, seenAt: at, source: 'etcd', by: null, subject: null, level: 'info', text: '', fact: null },
   }));
-const ids = (events: readonly StackEvent[]) => inTime(events).map(({ id }) => id);
+const ids = (events: readonly StackEvent[]) => sortEventsByTime(events).map(({ id }) => id);
 
 test('late events are sorted by when they happened, and simultaneous ones keep their arrival order', () => {
-  expect(ids(happened(1_000, 5_000, 3_000, 3_000, 6_000))).toEqual([0, 2, 3, 1, 4]);
+  expect(ids(eventsAt(1_000, 5_000, 3_000, 3_000, 6_000))).toEqual([0, 2, 3, 1, 4]);
 });
 
 test('events are not reordered after the clock is set back', () => {
-  expect(ids(happened(3_600_000, 3_601_000, 1_000, 2_000))).toEqual([0, 1, 2, 3]);
+  expect(ids(eventsAt(3_600_000, 3_601_000, 1_000, 2_000))).toEqual([0, 1, 2, 3]);
 });
 
 test('the sorted list is cached per log', () => {
-  const log = happened(2, 1);
-  expect(inTime(log)).toBe(inTime(log));
+  const log = eventsAt(2, 1);
+  expect(sortEventsByTime(log)).toBe(sortEventsByTime(log));
 });

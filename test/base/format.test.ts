@@ -116,8 +116,8 @@ describe('text', () => {
   });
 
   test('escape sequences and control characters are stripped from untrusted text', () => {
-    expect(format.plain('\u001b[2J\u001b]0;title\u0007ok\u0000\u202e')).toBe('ok');
-    expect(format.plain('two\r\nlines')).toBe('two lines');
+    expect(format.sanitizeLine('\u001b[2J\u001b]0;title\u0007ok\u0000\u202e')).toBe('ok');
+    expect(format.sanitizeLine('two\r\nlines')).toBe('two lines');
   });
 });
 

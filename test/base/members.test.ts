@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { memberAt, mostNamed } from '../../source/base/members.ts';
+import { memberAt, mostFrequent } from '../../source/base/members.ts';
 import { parseSyncNames, patroniTolerance } from '../../source/base/tolerance.ts';
 
 const members = [
@@ -27,8 +27,8 @@ test.each([
 });
 
 test('the most frequent value wins, and only nulls give null', () => {
-  expect(mostNamed(['a', 'b', null, 'b'])).toEqual({ value: 'b', votes: 2 });
-  expect(mostNamed([null, null])).toBeNull();
+  expect(mostFrequent(['a', 'b', null, 'b'])).toEqual({ value: 'b', votes: 2 });
+  expect(mostFrequent([null, null])).toBeNull();
 });
 
 test.each([

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { machine, patience, patienceFor } from '../../source/base/patience.ts';
+import { loadMultiplierFor, machine, timeoutMultiplier } from '../../source/base/patience.ts';
 
 test('the timeout multiplier grows with the load per core, up to a limit', () => {
-  expect(patienceFor(2, 2)).toBe(1);
-  expect(patienceFor(12, 2)).toBe(1);
-  expect(patienceFor(24, 2)).toBe(2);
-  expect(patienceFor(24, 8)).toBe(1);
-  expect(patienceFor(900, 2)).toBe(5);
+  expect(loadMultiplierFor(2, 2)).toBe(1);
+  expect(loadMultiplierFor(12, 2)).toBe(1);
+  expect(loadMultiplierFor(24, 2)).toBe(2);
+  expect(loadMultiplierFor(24, 8)).toBe(1);
+  expect(loadMultiplierFor(900, 2)).toBe(5);
 });
 
 test('tests use a fixed load, so their timeouts are not extended', () => {
   expect(machine.running()).toBe(1);
-  expect(patience()).toBe(1);
+  expect(timeoutMultiplier()).toBe(1);
 });

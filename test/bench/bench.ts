@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import { addIdleContainers } from './idle-containers.ts';
-import { type Figures, idleEngineCpu, measure, type Subject } from './measure.ts';
+import { type BenchmarkMetrics, type BenchmarkSubject, idleEngineCpu, measure } from './measure.ts';
 
 /**
  * Measures the resource usage of paws-top and `docker stats` in one run and prints a Markdown table. The stack must be
@@ -10,7 +10,7 @@ const { values } = parseArgs({
   options: { seconds: { type: 'string', default: '30' }, idle: { type: 'string', default: '0' } },
 });
 
-const subjects: readonly Subject[] = [
+const subjects: readonly BenchmarkSubject[] = [
   {
     name: 'paws-top',
     live: (screen) => ['etcd1', 'patroni1', 'redis1', 'sentinel1'].every((member) => screen.includes(member)),
@@ -44,12 +44,12 @@ try {
     removeIdle = await addIdleContainers(idle);
   }
   // Measure the idle engine before, between and after, because health checks make its load uneven.
-  const idles = [await alone()];
-  const measured: { name: string; figures: Figures }[] = [];
+  const idles = [await measureIdleEngine()];
+  const measured: { name: string; figures: BenchmarkMetrics }[] = [];
   for (const subject of subjects) {
     say(`${subject.name}, ${seconds} s`);
     measured.push({ name: subject.name, figures: await measure(subject, seconds) });
-    idles.push(await alone());
+    idles.push(await measureIdleEngine());
   }
   const idleEngine = idles.reduce((sum, percent) => sum + percent, 0) / idles.length;
   const rows = measured.map(({ name, figures }) => row(name, figures, idleEngine));
@@ -58,7 +58,7 @@ try {
   await removeIdle();
 }
 
-function alone(): Promise<number> {
+function measureIdleEngine(): Promise<number> {
   say(`the engine alone, ${seconds} s`);
   return idleEngineCpu(seconds);
 }
@@ -79,7 +79,7 @@ function head(idleEngine: number): string[] {
   return [`| ${columns.join(' | ')} |`, `|${' --- |'.repeat(columns.length)}`];
 }
 
-function row(name: string, figures: Figures, idleEngine: number): string {
+function row(name: string, figures: BenchmarkMetrics, idleEngine: number): string {
   const megabytes = (bytes: number) => `${(bytes / 1e6).toFixed(0)} MB`;
   const { keyP50Ms, keyP99Ms } = figures;
   const cells = [

@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { createBuffer, defaultBounds } from '../../source/logs/buffer.ts';
-import { createFinder } from '../../source/logs/finder/finder.ts';
+import { createLogBuffer, defaultLogBufferBounds } from '../../source/logs/buffer.ts';
+import { createLogFinder } from '../../source/logs/finder/finder.ts';
 
 /**
  * Benchmarks log search on 100,000 buffered lines of 100 bytes, with patterns typed key by key, both idle and at 10,000
@@ -18,8 +18,8 @@ const typed = [
   '\\bfo+\\b|\\d{4,}%',
 ];
 
-const buffer = createBuffer(defaultBounds);
-const finder = createFinder(buffer);
+const buffer = createLogBuffer(defaultLogBufferBounds);
+const finder = createLogFinder(buffer);
 const levels = ['LOG', 'LOG', 'LOG', 'ERROR', 'FATAL'];
 let written = 0;
 /** Keeps the process alive; the search worker thread does not. */
@@ -35,17 +35,17 @@ function write(lines: number): void {
 }
 
 /** Returns the ms from a key press to the complete result; null if the pattern was replaced before that. */
-function answered(pattern: string): Promise<number | null> {
+function timeSearch(pattern: string): Promise<number | null> {
   const begun = performance.now();
   return new Promise((resolve) => {
-    const look = () => {
+    const check = () => {
       const { state } = finder;
       const isOver = state?.pattern !== pattern;
       if (!isOver && state.trouble === null && state.tested < state.total) return;
       stop();
       resolve(isOver ? null : performance.now() - begun);
     };
-    const stop = finder.subscribe(look);
+    const stop = finder.subscribe(check);
     finder.search(pattern);
   });
 }
@@ -55,7 +55,7 @@ async function type(everyMs: number): Promise<(number | null)[]> {
   const times: Promise<number | null>[] = [];
   for (const pattern of typed) {
     for (let length = 1; length <= pattern.length; length++) {
-      const time = answered(pattern.slice(0, length));
+      const time = timeSearch(pattern.slice(0, length));
       times.push(time);
       await (everyMs > 0 ? pause(everyMs) : time);
     }
@@ -63,7 +63,7 @@ async function type(everyMs: number): Promise<(number | null)[]> {
   return Promise.all(times);
 }
 
-function told(what: string, times: readonly (number | null)[]): string {
+function tableRow(what: string, times: readonly (number | null)[]): string {
   const sorted = times.filter((time) => time !== null).sort((one, other) => one - other);
   const at = (part: number) => (sorted[Math.min(sorted.length - 1, Math.floor(part * sorted.length))] ?? 0).toFixed(1);
   return `| ${what} | ${times.length} | ${times.length - sorted.length} | ${at(0.5)} | ${at(0.99)} | ${at(1)} |`;
@@ -90,7 +90,7 @@ function flood(): () => { readonly all: number; readonly own: number } {
   };
 }
 
-async function flooded(ms: number): Promise<{ readonly all: number; readonly own: number }> {
+async function measureFlood(ms: number): Promise<{ readonly all: number; readonly own: number }> {
   const stop = flood();
   await pause(ms);
   return stop();
@@ -105,17 +105,17 @@ write(110_000);
 buffer.settle();
 out('| search over 100,000 lines | keys | typed over | p50 ms | p99 ms | max ms |');
 out('| --- | --- | --- | --- | --- | --- |');
-const first = await answered('the very first');
-out(told('the first, which starts the thread', [first]));
-out(told('nothing comes', await type(0)));
+const first = await timeSearch('the very first');
+out(tableRow('the first, which starts the thread', [first]));
+out(tableRow('nothing comes', await type(0)));
 finder.search(null);
-const without = await flooded(5_000);
+const without = await measureFlood(5_000);
 const stopFlood = flood();
-out(told(`${rate} lines/s come, a key each ${keyMs} ms`, await type(keyMs)));
-out(told(`${rate} lines/s come, a key each 20 ms`, await type(20)));
+out(tableRow(`${rate} lines/s come, a key each ${keyMs} ms`, await type(keyMs)));
+out(tableRow(`${rate} lines/s come, a key each 20 ms`, await type(20)));
 const typing = stopFlood();
-await answered('fatal');
-const searching = await flooded(5_000);
+await timeSearch('fatal');
+const searching = await measureFlood(5_000);
 out(
   `\n${rate} lines/s without a search: ${cpu(without)}; with one that stays: ${cpu(searching)}; while typing: ${cpu(typing)}`,
 );
@@ -136,11 +136,11 @@ const ticking = setInterval(() => {
   longest = Math.max(longest, performance.now() - last);
   last = performance.now();
 }, 1);
-const given = await answered('(a+)+$');
+const given = await timeSearch('(a+)+$');
 clearInterval(ticking);
 out(
   `(a+)+$: ${finder.state?.trouble} after ${given?.toFixed(0)} ms; the main thread was never held up longer than ${longest.toFixed(0)} ms`,
 );
-out(`next search: ${(await answered('wrote'))?.toFixed(0)} ms`);
+out(`next search: ${(await timeSearch('wrote'))?.toFixed(0)} ms`);
 finder.close();
 clearInterval(keepAlive);

@@ -1,8 +1,8 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { createHistory } from '../../source/monitor/history.ts';
-import { createPast } from '../../source/monitor/recording/past.ts';
+import { createSnapshotHistory } from '../../source/monitor/recording/past.ts';
 import { report as assess } from '../../source/stack/assess.ts';
-import { simulated } from '../helpers/simulated.ts';
+import { simulatedSnapshot } from '../helpers/simulated.ts';
 import { quantile } from './quantile.ts';
 
 /**
@@ -12,11 +12,11 @@ import { quantile } from './quantile.ts';
  */
 const [days = 2, more = 0] = process.argv.slice(2).map(Number);
 const history = createHistory();
-const past = createPast();
+const past = createSnapshotHistory();
 const [recordMs, keepMs]: [number[], number[]] = [[], []];
 const MiB = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(2)} MiB`;
 
-async function tell(hours: number): Promise<void> {
+async function printUsage(hours: number): Promise<void> {
   for (let wait = 0; wait < 20; wait += 1) await turn();
   // Compressed buffers are freed by a finalizer, one event loop turn after they are collected.
   for (let times = 0; times < 3; times += 1) {
@@ -35,7 +35,7 @@ async function tell(hours: number): Promise<void> {
 }
 
 for (let second = 0; second <= days * 86_400; second += 1) {
-  const snapshot = simulated(second, more);
+  const snapshot = simulatedSnapshot(second, more);
   const report = assess(snapshot);
   const started = performance.now();
   history.record(report, snapshot.at);
@@ -45,5 +45,5 @@ for (let second = 0; second <= days * 86_400; second += 1) {
   keepMs.push(performance.now() - recorded);
   // Background compression needs an event loop turn.
   if (second % 60 === 0) await turn();
-  if (second > 0 && second % (6 * 3_600) === 0) await tell(second / 3_600);
+  if (second > 0 && second % (6 * 3_600) === 0) await printUsage(second / 3_600);
 }

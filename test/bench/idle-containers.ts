@@ -1,7 +1,7 @@
 import Docker from 'dockerode';
 
 const label = 'paws-top.bench';
-const atOnce = 8;
+const batchSize = 8;
 
 /**
  * Starts idle containers in the stack's project, so that they are listed and sampled like any other. Returns a cleanup
@@ -54,5 +54,6 @@ async function anImageOfTheStack(docker: Docker): Promise<string> {
 }
 
 async function inBatches<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
-  for (let from = 0; from < items.length; from += atOnce) await Promise.all(items.slice(from, from + atOnce).map(work));
+  for (let from = 0; from < items.length; from += batchSize)
+    await Promise.all(items.slice(from, from + batchSize).map(work));
 }

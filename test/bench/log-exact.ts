@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { lineOf, startGenerator } from '../helpers/log-generator.ts';
+import { generatedLinePattern, startGenerator } from '../helpers/log-generator.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { cpuMeter, memory } from './processes.ts';
 
-export type ExactFigures = {
+export type LogAccuracyMetrics = {
   readonly lines: number;
   readonly missing: number;
   readonly doubled: number;
@@ -15,7 +15,7 @@ export type ExactFigures = {
 };
 
 /** Checks by sequence number that `paws-top logs --json` prints every line of a log flood exactly once. */
-export async function exact(rate: number, seconds: number): Promise<ExactFigures> {
+export async function measureLogAccuracy(rate: number, seconds: number): Promise<LogAccuracyMetrics> {
   const generator = await startGenerator({ rate, seconds });
   const child = spawn(process.execPath, [cli, 'logs', generator.service, '--json', '--project', 'paws'], {
     env: plainEnvironment(),
@@ -30,7 +30,7 @@ export async function exact(rate: number, seconds: number): Promise<ExactFigures
     const begun = performance.now();
     let [doubled, misplaced, newest, mostBytes] = [0, 0, -1, 0];
     for await (const line of createInterface(child.stdout)) {
-      const number = Number(lineOf.exec(line)?.[1] ?? Number.NaN);
+      const number = Number(generatedLinePattern.exec(line)?.[1] ?? Number.NaN);
       if (Number.isNaN(number)) continue;
       if (seen[number] === 1) doubled += 1;
       seen[number] = 1;

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { startGenerator } from '../helpers/log-generator.ts';
 import { now, type PtyTerminal } from '../helpers/pty.ts';
 import type { LogSubject } from './log-subjects.ts';
-import { cpuMeter, engineProcesses, family, memory } from './processes.ts';
+import { cpuMeter, engineProcesses, memory, processTree } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 export type FloodOptions = {
@@ -14,7 +14,7 @@ export type FloodOptions = {
 };
 
 /** Times are in ms, sizes in bytes and CPU in percent of one core. null means not applicable. */
-export type FloodFigures = {
+export type FloodMetrics = {
   readonly ownCpu: number;
   readonly engineCpu: number;
   readonly bytesPerSecond: number;
@@ -41,18 +41,18 @@ const presses = 120;
  * Follows a service that logs at `rate`: first a window without input, then key presses at random times. `finish` gets
  * the terminal after the measurements, before anything is closed.
  */
-export async function flood(
+export async function measureLogFlood(
   subject: LogSubject,
   { rate, seconds, link }: FloodOptions,
   finish: (terminal: PtyTerminal, lines: number) => Promise<void> = async () => {},
-): Promise<FloodFigures> {
+): Promise<FloodMetrics> {
   const keySeconds = subject.keys === null ? 0 : presses * 0.25;
   const generator = await startGenerator({ rate, seconds: seconds + keySeconds + 15 });
   let terminal: PtyTerminal | null = null;
   try {
     terminal = await subject.open(generator.service, link === undefined ? {} : { link });
     await pause(settleMs);
-    const pids = family(terminal.pid);
+    const pids = processTree(terminal.pid);
     const residents: number[] = [];
     const ages: number[] = [];
     let underWay = 0;

@@ -5,7 +5,7 @@ import { now, openTerminal } from '../helpers/pty.ts';
 import { selectService } from '../helpers/select-service.ts';
 
 /** Times in ms. */
-export type HistoryFigures = {
+export type LogHistoryMetrics = {
   /** Time from the start of `docker compose logs` to its last line, and to its exit. */
   readonly compose: { readonly lastLineMs: number; readonly endMs: number };
   /** Time from opening the log until the last line is on screen, and until jumping to the oldest buffered line shows it. */
@@ -16,7 +16,7 @@ export type HistoryFigures = {
 const kept = 100_000;
 
 /** Writes `lines` log lines in advance, then measures how long it takes until the last one is displayed. */
-export async function history(lines: number): Promise<HistoryFigures> {
+export async function measureLogHistory(lines: number): Promise<LogHistoryMetrics> {
   const generator = await startGenerator({ history: lines });
   const number = (index: number) => String(index).padStart(10, '0');
   const last = number(lines - 1);

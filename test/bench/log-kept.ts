@@ -1,11 +1,11 @@
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { lineOf } from '../helpers/log-generator.ts';
+import { generatedLinePattern } from '../helpers/log-generator.ts';
 import type { PtyTerminal } from '../helpers/pty.ts';
 
 /** The contents of the log buffer after the last line has been written. */
-export type Kept = {
+export type BufferedLineCounts = {
   /** Buffered plus evicted lines; equals the number written if none is missing or duplicated. */
   readonly counted: number;
   readonly saved: number;
@@ -15,7 +15,7 @@ export type Kept = {
 };
 
 /** Waits for the last line, then saves the buffer to a file and reads it back. */
-export async function keptLines(terminal: PtyTerminal, lines: number): Promise<Kept> {
+export async function countBufferedLines(terminal: PtyTerminal, lines: number): Promise<BufferedLineCounts> {
   const last = String(lines - 1).padStart(10, '0');
   await terminal.waitFor((screen) => screen.includes(last), 60_000);
   const [, kept = '0', lost = '0'] = / of ([\d ,]+?)(?: · ([\d ,]+) (?:fell )?out)? ╮/.exec(terminal.screen()) ?? [];
@@ -30,8 +30,8 @@ export async function keptLines(terminal: PtyTerminal, lines: number): Promise<K
     await terminal.waitFor(/saved\.log/);
     terminal.press('Enter');
     await terminal.waitFor(/saved [\d ,]+ lines to/, 30_000);
-    const numbers = [...(await readFile(path, 'utf8')).matchAll(new RegExp(lineOf, 'g'))].map(([, number]) =>
-      Number(number),
+    const numbers = [...(await readFile(path, 'utf8')).matchAll(new RegExp(generatedLinePattern, 'g'))].map(
+      ([, number]) => Number(number),
     );
     return {
       counted: digits(kept) + digits(lost),

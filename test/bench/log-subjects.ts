@@ -1,4 +1,4 @@
-import { lineOf } from '../helpers/log-generator.ts';
+import { generatedLinePattern } from '../helpers/log-generator.ts';
 import { openTerminal, type PtyTerminal, type TerminalOptions } from '../helpers/pty.ts';
 import { selectService } from '../helpers/select-service.ts';
 
@@ -14,7 +14,7 @@ export type LogSubject = {
   readonly quit: readonly string[];
 };
 
-const everyLine = new RegExp(lineOf, 'g');
+const everyLine = new RegExp(generatedLinePattern, 'g');
 
 function newestIn(text: string): { number: number; at: number } | null {
   let newest: { number: number; at: number } | null = null;
@@ -29,7 +29,7 @@ export const pawsTop: LogSubject = {
   async open(service, options) {
     const terminal = await selectService(service, options);
     terminal.press('l');
-    await terminal.waitFor(lineOf, 30_000);
+    await terminal.waitFor(generatedLinePattern, 30_000);
     return terminal;
   },
   newest: (terminal) => newestIn(terminal.screen()),
@@ -50,7 +50,7 @@ export const composeLogs: LogSubject = {
       // It prints so much that terminal emulation would dominate the measurement.
       emulate: false,
     });
-    await terminal.waitFor(() => lineOf.test(terminal.sent()), 30_000);
+    await terminal.waitFor(() => generatedLinePattern.test(terminal.sent()), 30_000);
     return terminal;
   },
   newest: (terminal) => newestIn(terminal.sent().slice(-4_000)),

@@ -1,10 +1,10 @@
 import { parseArgs } from 'node:util';
 import { removeGenerators } from '../helpers/log-generator.ts';
 import type { PtyTerminal } from '../helpers/pty.ts';
-import { exact } from './log-exact.ts';
-import { type FloodFigures, flood, type Quantiles } from './log-flood.ts';
-import { history } from './log-history.ts';
-import { keptLines } from './log-kept.ts';
+import { measureLogAccuracy } from './log-exact.ts';
+import { type FloodMetrics, measureLogFlood, type Quantiles } from './log-flood.ts';
+import { measureLogHistory } from './log-history.ts';
+import { countBufferedLines } from './log-kept.ts';
 import { composeLogs, pawsTop } from './log-subjects.ts';
 
 /**
@@ -49,12 +49,12 @@ if (wanted('flood')) {
     say(`${subject.name}, ${rate} lines/s, ${seconds} s`);
     const check = async (terminal: PtyTerminal, lines: number): Promise<void> => {
       if (subject !== pawsTop) return;
-      const { counted, saved, gaps, hasLast } = await keptLines(terminal, lines);
+      const { counted, saved, gaps, hasLast } = await countBufferedLines(terminal, lines);
       notes.push(
         `${lines} lines written, ${counted} counted (kept and fallen out); of ${saved} saved, ${gaps} not next to each other, the last one ${hasLast ? 'there' : 'MISSING'}`,
       );
     };
-    rows.push(row(subject.name, await flood(subject, { rate, seconds, link: undefined }, check)));
+    rows.push(row(subject.name, await measureLogFlood(subject, { rate, seconds, link: undefined }, check)));
   }
   print([...head(`${rate} lines/s, ${seconds} s`), ...rows]);
   print(notes);
@@ -62,19 +62,26 @@ if (wanted('flood')) {
 if (wanted('exact')) {
   const exactSeconds = Math.min(seconds, 60);
   say(`paws-top logs --json, ${rate} lines/s, ${exactSeconds} s`);
-  const { lines: written, missing, doubled, misplaced, ownCpu, mostBytes } = await exact(rate, exactSeconds);
+  const {
+    lines: written,
+    missing,
+    doubled,
+    misplaced,
+    ownCpu,
+    mostBytes,
+  } = await measureLogAccuracy(rate, exactSeconds);
   print([
     `paws-top logs --json: of ${written} lines, ${missing} missing, ${doubled} doubled, ${misplaced} misplaced; ${ownCpu.toFixed(1)} % of a core, ${(mostBytes / 1e6).toFixed(0)} MB`,
   ]);
 }
 if (wanted('link')) {
   say(`paws-top, ${linkRate} lines/s over ${linkBytes / 1_000} kB/s`);
-  const figures = await flood(pawsTop, { rate: linkRate, seconds: Math.min(seconds, 60), link: linkBytes });
-  print([...head(`${linkRate} lines/s over ${linkBytes / 1_000} kB/s`), row('paws-top', figures)]);
+  const metrics = await measureLogFlood(pawsTop, { rate: linkRate, seconds: Math.min(seconds, 60), link: linkBytes });
+  print([...head(`${linkRate} lines/s over ${linkBytes / 1_000} kB/s`), row('paws-top', metrics)]);
 }
 if (wanted('history')) {
   say(`${lines} lines of history`);
-  const { compose, pawsTop: ours } = await history(lines);
+  const { compose, pawsTop: ours } = await measureLogHistory(lines);
   const seconds = (ms: number) => `${(ms / 1_000).toFixed(2)} s`;
   print([
     `| ${lines} lines of history | the last line | all |`,
@@ -98,7 +105,7 @@ function head(title: string): string[] {
   return [`| ${columns.join(' | ')} |`, `|${' --- |'.repeat(columns.length)}`];
 }
 
-function row(name: string, { ownCpu, engineCpu, bytesPerSecond, age, keys, resident, underWay }: FloodFigures): string {
+function row(name: string, { ownCpu, engineCpu, bytesPerSecond, age, keys, resident, underWay }: FloodMetrics): string {
   const megabytes = (bytes: number) => (bytes / 1e6).toFixed(0);
   const ms = ({ p50, p99, max }: Quantiles) => `${[p50, p99, max].map((value) => value.toFixed(0)).join(' / ')} ms`;
   const cells = [

@@ -4,7 +4,7 @@ import { cpuMeter, cpuMs, engineProcesses, memory } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 /** A program to be measured in a terminal of 120×40. */
-export type Subject = {
+export type BenchmarkSubject = {
   readonly name: string;
   readonly command?: string;
   readonly args?: readonly string[];
@@ -16,7 +16,7 @@ export type Subject = {
 };
 
 /** Times are in ms, rates per second, sizes in bytes and CPU in percent of one core. null means not applicable. */
-export type Figures = {
+export type BenchmarkMetrics = {
   readonly firstFrameMs: number;
   readonly liveMs: number;
   readonly ownCpu: number;
@@ -39,7 +39,7 @@ export async function idleEngineCpu(seconds: number): Promise<number> {
 }
 
 /** Starts the program, lets it settle, measures it for `seconds` without input, then measures key latency. */
-export async function measure(subject: Subject, seconds: number): Promise<Figures> {
+export async function measure(subject: BenchmarkSubject, seconds: number): Promise<BenchmarkMetrics> {
   const begun = now();
   const terminal = openTerminal({
     ...(subject.command === undefined ? {} : { command: subject.command }),
@@ -83,7 +83,7 @@ async function window(seconds: number, pids: readonly number[]) {
 }
 
 /** Measures the latency from each key press to its output, at irregular times independent of the frame rate. */
-async function pressKeys(terminal: PtyTerminal, keys: NonNullable<Subject['keys']>): Promise<number[]> {
+async function pressKeys(terminal: PtyTerminal, keys: NonNullable<BenchmarkSubject['keys']>): Promise<number[]> {
   const latencies: number[] = [];
   for (let press = 0; press < presses; press++) {
     await pause(37 + ((press * 61) % 97));

@@ -8,16 +8,16 @@ import { cpuMeter, memory } from './processes.ts';
 
 const warmMs = 60_000;
 const scrapes = 24;
-const ours = ['--project', process.env.PAWS_PROJECT ?? 'paws'];
+const projectArgs = ['--project', process.env.PAWS_PROJECT ?? 'paws'];
 const start = (...args: readonly string[]) =>
-  spawn(process.execPath, [cli, ...args, ...ours], { stdio: ['ignore', 'ignore', 'pipe'] });
+  spawn(process.execPath, [cli, ...args, ...projectArgs], { stdio: ['ignore', 'ignore', 'pipe'] });
 
 const [code] = await once(start('status', '--wait', '--timeout', '20'), 'exit');
 if (code !== 0) throw new Error('the stack is not well: paws-top up');
 const metrics = start('metrics', '--listen', '0');
 const url = /http\S+/.exec(String(await once(metrics.stderr, 'data')))?.[0] ?? '';
 const events = start('events', '--follow');
-const screen = openTerminal({ args: ours, emulate: false });
+const screen = openTerminal({ args: projectArgs, emulate: false });
 try {
   await pause(warmMs);
   const series = (await (await fetch(url)).text()).match(/^paws_top/gm)?.length;
@@ -29,9 +29,9 @@ try {
   const begun = performance.now();
   const times: number[] = [];
   while (times.length < scrapes) {
-    const asked = performance.now();
+    const requestedAt = performance.now();
     await (await fetch(url)).text();
-    times.push(performance.now() - asked);
+    times.push(performance.now() - requestedAt);
     await pause(5_000);
   }
   for (const { name, pid, used } of meters) {

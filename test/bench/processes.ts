@@ -24,7 +24,7 @@ export function memory(pid: number): { residentBytes: number; peakBytes: number;
 }
 
 /** Returns a process and all its descendants. */
-export function family(pid: number): number[] {
+export function processTree(pid: number): number[] {
   const parents = readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .map((name) => [Number(name), parentOf(Number(name))] as const);

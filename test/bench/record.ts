@@ -7,11 +7,11 @@ import { createHistory } from '../../source/monitor/history.ts';
 import { startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
-import type { Past } from '../../source/monitor/types.ts';
+import type { SnapshotHistory } from '../../source/monitor/types.ts';
 import { report as assess } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { cli } from '../helpers/pty.ts';
-import { simulated } from '../helpers/simulated.ts';
+import { simulatedSnapshot } from '../helpers/simulated.ts';
 import { quantile } from './quantile.ts';
 
 /**
@@ -26,10 +26,11 @@ const folder = mkdtempSync(join(tmpdir(), 'paws-top-bench-'));
 process.once('exit', () => rmSync(folder, { recursive: true }));
 
 const real = file === undefined ? null : snapshotsOf(openRecording(file).past);
-const stackAt = (second: number): Snapshot => (real === null ? simulated(second) : again(real, second));
+const stackAt = (second: number): Snapshot =>
+  real === null ? simulatedSnapshot(second) : loopedSnapshot(real, second);
 
 /** Samples the recording's snapshots once per second. */
-function snapshotsOf(past: Past): readonly Snapshot[] {
+function snapshotsOf(past: SnapshotHistory): readonly Snapshot[] {
   const { from, to } = past.range ?? { from: 0, to: -1 };
   const taken: Snapshot[] = [];
   for (let at = from; at <= to; at += 1_000) {
@@ -40,7 +41,7 @@ function snapshotsOf(past: Past): readonly Snapshot[] {
 }
 
 /** Loops the recorded snapshots, shifting their timestamps forward on each pass. */
-function again(taken: readonly Snapshot[], second: number): Snapshot {
+function loopedSnapshot(taken: readonly Snapshot[], second: number): Snapshot {
   const [first, nth] = [taken[0], taken[second % taken.length]];
   if (first === undefined || nth === undefined) throw new Error('nothing in the recording');
   const ms = first.at + second * 1_000 - nth.at;
@@ -54,7 +55,7 @@ function again(taken: readonly Snapshot[], second: number): Snapshot {
 }
 
 /** Records `seconds` of snapshots. The CPU time excludes generating them. */
-async function recorded(path: string, seconds: number): Promise<{ cpuMs: number; bytes: number }> {
+async function measureRecording(path: string, seconds: number): Promise<{ cpuMs: number; bytes: number }> {
   const store = createStore();
   const report = assess(stackAt(0));
   const history = createHistory();
@@ -89,10 +90,10 @@ const median = (run: () => void): number =>
     0.5,
   ) ?? Number.NaN;
 
-await recorded(join(folder, 'warm'), 600);
-const hour = await recorded(join(folder, 'hour'), 3_600);
+await measureRecording(join(folder, 'warm'), 600);
+const hour = await measureRecording(join(folder, 'hour'), 3_600);
 const path = join(folder, 'day');
-const day = await recorded(path, secondsOfDay);
+const day = await measureRecording(path, secondsOfDay);
 const corePercent = (100 * hour.cpuMs) / 3_600_000;
 const openMs = median(() => openRecording(path).close());
 const middle = stackAt(0).at + 43_200_500;
@@ -113,30 +114,30 @@ const sparksMs = median(() => {
   recording.close();
 });
 /** Measures the total run time of a command that prints a report. Throws if it prints none. */
-const shown = (args: readonly string[]): number =>
+const timeCommand = (args: readonly string[]): number =>
   median(() => {
     const { stdout, stderr } = spawnSync(process.execPath, [cli, ...args], { encoding: 'utf8', timeout: 20_000 });
     if (!stdout.startsWith('{')) throw new Error(`paws-top ${args.join(' ')} printed no report: ${stderr}`);
   });
 const MB = (bytes: number): string => (bytes / 1e6).toFixed(2);
-const tell = (line: string): void => void process.stdout.write(`${line}\n`);
-tell(`recorded: ${real === null ? 'a stack that is made up' : `${real.length} s of ${file}, over and over`}`);
-tell(
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
+print(`recorded: ${real === null ? 'a stack that is made up' : `${real.length} s of ${file}, over and over`}`);
+print(
   `cost: ${(hour.cpuMs / 3_600).toFixed(3)} ms of CPU a snapshot, ${corePercent.toFixed(3)} % of a core at one a second`,
 );
-tell(
+print(
   `size: ${MB(hour.bytes)} MB an hour, ${MB(day.bytes)} MB a day (${(day.bytes / secondsOfDay).toFixed(0)} bytes a snapshot)`,
 );
-tell(
+print(
   `a day opened: ${openMs.toFixed(0)} ms; a moment in its middle ${firstMs.toFixed(0)} ms, with its sparklines ${sparksMs.toFixed(0)} ms, with a graph of the day before ${graphMs.toFixed(0)} ms`,
 );
-const statusMs = shown(['status', '--from', path, '--at', '+12h', '--json']);
-tell(`status --from, from start to end of the process: ${statusMs.toFixed(0)} ms`);
-const replayMs = shown(['replay', path, '--at', '+12h', '--json']);
-tell(`replay --json, likewise: ${replayMs.toFixed(0)} ms`);
-const kept =
+const statusMs = timeCommand(['status', '--from', path, '--at', '+12h', '--json']);
+print(`status --from, from start to end of the process: ${statusMs.toFixed(0)} ms`);
+const replayMs = timeCommand(['replay', path, '--at', '+12h', '--json']);
+print(`replay --json, likewise: ${replayMs.toFixed(0)} ms`);
+const isWithinLimits =
   corePercent <= promised.corePercent &&
   day.bytes < promised.dayMB * 1e6 &&
   openMs < promised.openMs &&
   Math.max(statusMs, replayMs) < promised.showMs;
-process.exit(kept ? 0 : 1);
+process.exit(isWithinLimits ? 0 : 1);

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 import type { DrillReport } from '../../source/systems/kit/drills/types.ts';
-import { leftovers, startDrill } from '../helpers/drill.ts';
+import { findDrillLeftovers, startDrill } from '../helpers/drill.ts';
 import { status } from '../helpers/stack.ts';
 import { memory } from './processes.ts';
 
@@ -14,9 +14,9 @@ const { values } = parseArgs({
 const { seed, steps } = values;
 const sampleMs = 250;
 /** A typical drill takes half a minute, and the longest takes two minutes. */
-const patienceMs = Number(steps) * 150_000;
+const timeoutMs = Number(steps) * 150_000;
 
-const running = startDrill(['random', '--seed', seed, '--steps', steps, '--yes', '--json'], patienceMs);
+const running = startDrill(['random', '--seed', seed, '--steps', steps, '--yes', '--json'], timeoutMs);
 process.once('SIGINT', () => void running.end().then(() => process.exit(130)));
 
 /** Per drill: the last RSS sample before the next drill began, and the peak, in bytes. */
@@ -45,7 +45,7 @@ process.stdout.write(
 );
 
 const { report } = await status();
-const left = await leftovers();
+const left = await findDrillLeftovers();
 const wrong = [
   ...(runs.length === Number(steps)
     ? []

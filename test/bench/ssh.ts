@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import Docker from 'dockerode';
 import { createSite, terminalOn } from '../engine/elsewhere/site.ts';
-import { lineOf, startGenerator } from '../helpers/log-generator.ts';
+import { generatedLinePattern, startGenerator } from '../helpers/log-generator.ts';
 import type { Machine } from '../helpers/machine.ts';
 import { now } from '../helpers/pty.ts';
-import { cpuMeter, family } from './processes.ts';
+import { cpuMeter, processTree } from './processes.ts';
 import { quantile } from './quantile.ts';
 
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '1' } } });
-const falseWords = /^.*(DEGRADED|DOWN|UNKNOWN|[▲✖]|no answer|stale|as of).*$/gm;
+const falseAlarmPattern = /^.*(DEGRADED|DOWN|UNKNOWN|[▲✖]|no answer|stale|as of).*$/gm;
 const out = new Console(process.stdout);
 const site = await createSite('10.211.4', ['far']);
 const {
@@ -34,17 +34,17 @@ async function watch(machine: Machine, args: readonly string[]) {
   while (machine === desk && logins().every((one) => before.includes(one))) await sleep(10);
   const connected = now();
   const firstData = await terminal.waitFor(/etcd1 +running/, 60_000);
-  const well = await terminal.waitFor(/● OK/, 60_000);
-  return { terminal, login: connected - begun, data: firstData - connected, ok: well - connected };
+  const okAt = await terminal.waitFor(/● OK/, 60_000);
+  return { terminal, login: connected - begun, data: firstData - connected, ok: okAt - connected };
 }
 
-const ways = [
+const setups = [
   ['local', far, []],
   ['ssh', desk, near],
   ['ssh, 200 ms', desk, ['--host', 'ssh://far']],
 ] as const;
 await sleep(20_000); // let the stack settle
-for (const [way, machine, args] of ways) {
+for (const [way, machine, args] of setups) {
   const starts: Awaited<ReturnType<typeof watch>>[] = [];
   while (starts.length < 5) {
     const start = await watch(machine, args);
@@ -60,11 +60,11 @@ for (const [way, machine, args] of ways) {
 }
 
 const screens = [];
-for (const [way, machine, args] of ways) {
+for (const [way, machine, args] of setups) {
   const { terminal } = await watch(machine, args);
   const words = new Set<string>();
   terminal.onDrawn(() => {
-    for (const line of terminal.screen().match(falseWords) ?? []) words.add(line);
+    for (const line of terminal.screen().match(falseAlarmPattern) ?? []) words.add(line);
   });
   screens.push({ way, terminal, words });
 }
@@ -72,7 +72,7 @@ await sleep(10_000); // wait until the past hour's events are on the timeline
 const events = (screen: string): number => Number(/(\d+) events?/.exec(screen)?.[1]);
 const meters = screens.map((screen) => ({
   ...screen,
-  cpu: cpuMeter(family(screen.terminal.pid)),
+  cpu: cpuMeter(processTree(screen.terminal.pid)),
   before: events(screen.terminal.screen()),
 }));
 const watchedMs = Number(values.minutes) * 60_000;
@@ -94,10 +94,10 @@ const docker = new Docker({ socketPath: `/proc/${far.pid}/root/run/docker.sock` 
 const flood = await startGenerator({ docker, rate: 10_000, seconds: 40 });
 const { terminal } = await watch(desk, near);
 for (const key of ['/', 'flood', 'Enter', 'l']) terminal.press(key);
-await terminal.waitFor(lineOf, 60_000);
+await terminal.waitFor(generatedLinePattern, 60_000);
 const ages: number[] = [];
 terminal.onDrawn((at) => {
-  const newest = [...terminal.screen().matchAll(new RegExp(lineOf, 'g'))].at(-1);
+  const newest = [...terminal.screen().matchAll(new RegExp(generatedLinePattern, 'g'))].at(-1);
   if (newest !== undefined) ages.push(Math.round(at - Number(newest[2])));
 });
 await terminal.waitFor(new RegExp(`0${flood.lines - 1} at=`), 120_000);

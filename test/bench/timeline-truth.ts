@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 
 /** A ground-truth event, as recorded by its own source. Times are epoch ms. */
-export type Fact = { readonly at: number; readonly what: string };
+export type GroundTruthEvent = { readonly at: number; readonly what: string };
 
 const containerActions: Readonly<Record<string, (attributes: Record<string, string>) => string>> = {
   die: ({ exitCode }) => `ended ${exitCode}`,
@@ -14,27 +14,30 @@ const containerActions: Readonly<Record<string, (attributes: Record<string, stri
 };
 
 /** Collects container events from now on (`redis1 ended 137`). Uses a stream, since the engine keeps only 256 events. */
-export async function listenToEngine(docker: Docker, project: string): Promise<{ facts: Fact[]; end(): void }> {
+export async function listenToEngine(
+  docker: Docker,
+  project: string,
+): Promise<{ facts: GroundTruthEvent[]; end(): void }> {
   const filters = JSON.stringify({ type: ['container'], label: [`com.docker.compose.project=${project}`] });
   const stream = (await docker.getEvents({ filters })) as NodeJS.ReadableStream & { destroy(): void };
-  const facts: Fact[] = [];
-  const asked = new Map<string, AbortController>();
+  const facts: GroundTruthEvent[] = [];
+  const healthPolls = new Map<string, AbortController>();
   let rest = '';
   stream.on('data', (chunk: Buffer) => {
     const lines = (rest + chunk.toString()).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines.filter((one) => one.trim() !== '')) {
       const { Action, Actor, timeNano } = JSON.parse(line);
-      const say = containerActions[Action];
+      const describe = containerActions[Action];
       const service = Actor.Attributes['com.docker.compose.service'];
       // Sidecar helper containers have the project label too, but no service.
-      if (say === undefined || service === undefined) continue;
-      facts.push({ at: timeNano / 1e6, what: `${service} ${say(Actor.Attributes)}` });
-      asked.get(service)?.abort();
+      if (describe === undefined || service === undefined) continue;
+      facts.push({ at: timeNano / 1e6, what: `${service} ${describe(Actor.Attributes)}` });
+      healthPolls.get(service)?.abort();
       if (Action === 'unpause') {
-        const asking = new AbortController();
-        asked.set(service, asking);
-        void failsInSilence(docker.getContainer(Actor.ID), asking.signal).then((fails) => {
+        const poll = new AbortController();
+        healthPolls.set(service, poll);
+        void failsWithoutEvent(docker.getContainer(Actor.ID), poll.signal).then((fails) => {
           if (fails) facts.push({ at: Date.now(), what: `${service} unhealthy` });
         });
       }
@@ -42,7 +45,7 @@ export async function listenToEngine(docker: Docker, project: string): Promise<{
   });
   const end = (): void => {
     stream.destroy();
-    for (const asking of asked.values()) asking.abort();
+    for (const poll of healthPolls.values()) poll.abort();
   };
   return { facts, end };
 }
@@ -51,7 +54,7 @@ export async function listenToEngine(docker: Docker, project: string): Promise<{
  * Polls whether a health check fails before the container's next event. Pausing already marks a container unhealthy, so
  * Docker emits no event for checks that really fail afterwards; only inspecting it shows them.
  */
-async function failsInSilence(container: Docker.Container, signal: AbortSignal): Promise<boolean> {
+async function failsWithoutEvent(container: Docker.Container, signal: AbortSignal): Promise<boolean> {
   while (!signal.aborted) {
     const { State } = await container.inspect();
     if (signal.aborted) break;
@@ -140,7 +143,7 @@ export function timelinesOf(changes: readonly KeyChange[], before: number): read
     .map(String);
 }
 
-export type Said = Fact & { readonly by: string };
+export type SentinelLogLine = GroundTruthEvent & { readonly by: string };
 
 /** Reads the Sentinels' log lines about the master, sorted by time: `+switch-master redis1 redis2`, `+sdown redis1`. */
 export async function sentinelLines(
@@ -148,7 +151,7 @@ export async function sentinelLines(
   containers: readonly { name: string; id: string }[],
   sinceMs: number,
   nameOf: (ip: string) => string,
-): Promise<readonly Said[]> {
+): Promise<readonly SentinelLogLine[]> {
   const all = await Promise.all(
     containers.map(async ({ name, id }) => {
       const raw = (await docker.getContainer(id).logs({
@@ -159,7 +162,7 @@ export async function sentinelLines(
       })) as unknown as Buffer;
       return textOf(raw)
         .split('\n')
-        .flatMap((line): Said[] => {
+        .flatMap((line): SentinelLogLine[] => {
           const found = /^(\S+) .*# ([+-](?:switch-master|sdown|odown)) (.*)$/.exec(line.trim());
           if (found === null) return [];
           const [, stamp = '', channel = '', rest = ''] = found;
@@ -188,8 +191,8 @@ function textOf(raw: Buffer): string {
 }
 
 /** Lists the successive masters. Reports of the same switch within 15 s count as one. */
-export function switchesOf(lines: readonly Said[]): readonly string[] {
-  let last: Said | null = null;
+export function switchesOf(lines: readonly SentinelLogLine[]): readonly string[] {
+  let last: SentinelLogLine | null = null;
   return lines.flatMap((line) => {
     const [channel, , to = ''] = line.what.split(' ');
     if (channel !== '+switch-master') return [];
@@ -200,18 +203,18 @@ export function switchesOf(lines: readonly Said[]): readonly string[] {
 }
 
 /** Lists when the first Sentinel marked a master down and when the last one cleared it: `+ redis1`, `− redis1`. */
-export function opinionsOf(lines: readonly Said[], flag: 'sdown' | 'odown'): readonly string[] {
+export function downTransitionsOf(lines: readonly SentinelLogLine[], flag: 'sdown' | 'odown'): readonly string[] {
   const holding = new Map<string, Set<string>>();
   return lines.flatMap(({ by, what }) => {
     const [channel = '', master = '', to = ''] = what.split(' ');
     if (channel === '+switch-master') holding.delete(to);
     if (channel.slice(1) !== flag) return [];
-    const who = holding.get(master) ?? new Set<string>();
-    const before = who.size;
-    if (channel.startsWith('+')) who.add(by);
-    else who.delete(by);
-    holding.set(master, who);
-    if ((before === 0) === (who.size === 0)) return [];
+    const sentinels = holding.get(master) ?? new Set<string>();
+    const before = sentinels.size;
+    if (channel.startsWith('+')) sentinels.add(by);
+    else sentinels.delete(by);
+    holding.set(master, sentinels);
+    if ((before === 0) === (sentinels.size === 0)) return [];
     return [`${channel[0]} ${master}`];
   });
 }

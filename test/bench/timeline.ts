@@ -10,19 +10,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { StackEvent } from '../../source/base/events.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
-import { containerOf, docker, ours, project, status } from '../helpers/stack.ts';
+import { containerOf, docker, project, projectArgs, status } from '../helpers/stack.ts';
 import {
+  downTransitionsOf,
   keyChanges,
   leadersOf,
   listenToEngine,
-  opinionsOf,
   revisionAt,
   sentinelLines,
   switchesOf,
   timelinesOf,
 } from './timeline-truth.ts';
 
-const twenty = [
+const defaultDrills = [
   'patroni-leader-kill',
   'redis-master-kill',
   'etcd-leader-kill',
@@ -51,12 +51,12 @@ type Line = Pick<StackEvent, 'source' | 'by' | 'subject' | 'level' | 'text' | 'f
   past?: true;
 };
 
-const drills = process.argv.length > 2 ? process.argv.slice(2) : twenty;
+const drills = process.argv.length > 2 ? process.argv.slice(2) : defaultDrills;
 const before = (await status()).report;
 const ports = (await (await containerOf('etcd1')).inspect()).NetworkSettings.Ports['2379/tcp'];
 const url = `http://127.0.0.1:${ports?.[0]?.HostPort}`;
 
-const listening = spawn(process.execPath, [cli, 'events', '--follow', '--json', ...ours], {
+const listening = spawn(process.execPath, [cli, 'events', '--follow', '--json', ...projectArgs], {
   env: plainEnvironment(),
   stdio: ['ignore', 'pipe', 'inherit'],
 });
@@ -77,7 +77,9 @@ const engine = await listenToEngine(docker, project);
 const since = Date.now();
 const from = await revisionAt(url);
 for (const [index, drill] of drills.entries()) {
-  const { code, stdout, ms } = await runCli(['drill', drill, '--yes', '--json', ...ours], { timeoutMs: 240_000 });
+  const { code, stdout, ms } = await runCli(['drill', drill, '--yes', '--json', ...projectArgs], {
+    timeoutMs: 240_000,
+  });
   const why = /"why": ?"([^"]*)"/.exec(stdout)?.[1] ?? '';
   process.stdout.write(
     `${index + 1}/${drills.length} ${drill}: exit ${code}, ${(ms / 1_000).toFixed(0)} s ${code === 0 ? '' : why}\n`,
@@ -106,7 +108,7 @@ if (process.env.PAWS_BENCH_OUT !== undefined) {
 }
 
 /** Lists a topic's successive values. Skips null, which polls report for an unreachable member, and the return from it. */
-function answers(
+function topicValues(
   topic: string,
   first: string | null | undefined,
   gone: (line: Line) => boolean = () => false,
@@ -137,7 +139,7 @@ const flagged = (flag: string) =>
       ? [`${fact.value === 'yes' ? '+' : '-'} ${fact.topic.split('.').at(-1)}`]
       : [],
   );
-const told = events.flatMap(({ source, text: words }) => {
+const containerEvents = events.flatMap(({ source, text: words }) => {
   const found =
     /^(\S+) (killed|stopped|failed|started|recreated|paused|resumed|healthy|unhealthy)(?: \(exit (\d+)\))?$/.exec(
       words,
@@ -153,26 +155,26 @@ const bySubject = (words: readonly string[]) =>
   words.toSorted((a, b) => (a.split(' ')[0] ?? '').localeCompare(b.split(' ')[0] ?? ''));
 const firstLeader = before.patroni?.leader ?? null;
 const rows: readonly [what: string, expected: readonly string[], seen: readonly string[]][] = [
-  ['containers (engine)', bySubject(engine.facts.map(({ what }) => what)), bySubject(told)],
+  ['containers (engine)', bySubject(engine.facts.map(({ what }) => what)), bySubject(containerEvents)],
   [
     'leader key (etcd revisions)',
     leadersOf(changes, firstLeader),
-    answers('patroni.leader', firstLeader, ({ text: words }) => words.startsWith('leader key gone')),
+    topicValues('patroni.leader', firstLeader, ({ text: words }) => words.startsWith('leader key gone')),
   ],
   [
     'timelines (Patroni history)',
     timelinesOf(changes, before.patroni?.timeline ?? 0),
     events.flatMap(({ text: words }) => /(?:timeline|TL) \d+ ?→ ?(\d+)/.exec(words)?.[1] ?? []),
   ],
-  ['masters (+switch-master)', switchesOf(said), answers('redis.master', before.redis?.master)],
+  ['masters (+switch-master)', switchesOf(said), topicValues('redis.master', before.redis?.master)],
   [
     's_down of the master',
-    opinionsOf(said, 'sdown').filter((one) => one.startsWith('+')),
+    downTransitionsOf(said, 'sdown').filter((one) => one.startsWith('+')),
     flagged('sdown').filter((one) => one.startsWith('+')),
   ],
   [
     'o_down of the master',
-    opinionsOf(said, 'odown').filter((one) => one.startsWith('+')),
+    downTransitionsOf(said, 'odown').filter((one) => one.startsWith('+')),
     flagged('odown').filter((one) => one.startsWith('+')),
   ],
 ];
@@ -180,7 +182,7 @@ const rows: readonly [what: string, expected: readonly string[], seen: readonly 
 let wrong = 0;
 process.stdout.write(`\n${'what'.padEnd(30)} expected  seen  lost  doubled\n`);
 for (const [what, expected, seen] of rows) {
-  const { lost, doubled } = compared(expected, seen);
+  const { lost, doubled } = diffSequences(expected, seen);
   wrong += lost.length + doubled.length;
   process.stdout.write(
     `${what.padEnd(30)} ${String(expected.length).padStart(8)} ${String(seen.length).padStart(5)} ${String(lost.length).padStart(5)} ${String(doubled.length).padStart(8)}\n`,
@@ -192,7 +194,7 @@ process.stdout.write(`\n${events.length} events in ${Math.round((Date.now() - si
 process.exit(wrong === 0 ? 0 : 1);
 
 /** Diffs the two sequences by their longest common subsequence, and returns the lost and the duplicated entries. */
-function compared(expected: readonly string[], seen: readonly string[]) {
+function diffSequences(expected: readonly string[], seen: readonly string[]) {
   const width = seen.length + 1;
   const longest = new Uint16Array((expected.length + 1) * width);
   for (let i = expected.length - 1; i >= 0; i -= 1) {

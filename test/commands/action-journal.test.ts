@@ -2,14 +2,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { openActionJournal } from '../../source/commands/action-journal.ts';
-import type { Mend } from '../../source/drills/journal/heal.ts';
+import type { ApplyUndo } from '../../source/drills/journal/heal.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
-import { type Lock, tryLock } from '../../source/drills/journal/lock.ts';
+import { type FileLock, tryLock } from '../../source/drills/journal/lock.ts';
 import { stackDir } from '../../source/engine/state-dir.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import { ownState } from '../drills/journal-entries.ts';
+import { tempStateEnv } from '../drills/journal-entries.ts';
 
-const journalIn = (env: NodeJS.ProcessEnv, mend: Mend = async () => null) =>
+const journalIn = (env: NodeJS.ProcessEnv, mend: ApplyUndo = async () => null) =>
   openActionJournal({
     mend,
     connect: async () => ({ close: () => {} }) as Engine,
@@ -17,14 +17,14 @@ const journalIn = (env: NodeJS.ProcessEnv, mend: Mend = async () => null) =>
     project: 'shop',
     host: null,
     engine: 'unix:///var/run/docker.sock',
-    program: [process.execPath, '-e', standIn],
+    program: [process.execPath, '-e', stubWatchdog],
   });
 /** A stub watchdog that replaces paws-top and only reports that it is ready. */
-const standIn = "console.log('ready')";
+const stubWatchdog = "console.log('ready')";
 const busy = `process ${process.pid} is running a drill, or changing the stack: wait until it is done`;
 
 test('only one of two concurrent changes gets the lock, but parts of one change may overlap', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const [one, other] = [journalIn(env), journalIn(env)];
   const whole = await one.keep('change of profile to minimal', []);
   const part = await one.keep('leadership moves to those that stay', []);
@@ -41,8 +41,8 @@ test('only one of two concurrent changes gets the lock, but parts of one change 
 });
 
 test('a change is refused while a drill holds the lock, even before the drill has journaled a fault', async () => {
-  const env = ownState();
-  const drilling = (await tryLock(join(stackDir(env, 'shop'), 'drilling'))) as Lock;
+  const env = tempStateEnv();
+  const drilling = (await tryLock(join(stackDir(env, 'shop'), 'drilling'))) as FileLock;
   const journal = journalIn(env);
   expect(await journal.unsettled()).toEqual([`process ${process.pid} runs a drill: wait until it is done`]);
   await expect(journal.keep('change of profile to minimal', [])).rejects.toThrow(busy);
@@ -51,17 +51,17 @@ test('a change is refused while a drill holds the lock, even before the drill ha
 });
 
 test('a temporary change starts only if the watchdog that would undo it is running', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const undo = [
     { op: 'patroni-settle', name: 'synchronous_node_count', patch: { synchronous_node_count: null } },
   ] as const;
-  const nobody = openActionJournal({
+  const withoutWatchdog = openActionJournal({
     ...{ env, project: 'shop', host: null, engine: 'unix:///var/run/docker.sock' },
     program: [process.execPath, '-e', 'process.exit(3)'],
     mend: async () => null,
     connect: async () => ({ close: () => {} }) as Engine,
   });
-  await expect(nobody.keep('leadership moves', undo)).rejects.toThrow('the dead-man did not start');
+  await expect(withoutWatchdog.keep('leadership moves', undo)).rejects.toThrow('the dead-man did not start');
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);
   const release = await journalIn(env).keep('leadership moves', undo);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toMatchObject([{ undo }]);
@@ -69,11 +69,11 @@ test('a temporary change starts only if the watchdog that would undo it is runni
 });
 
 test('a failed undo does not block a later change, which retries the undo first', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const undo = [{ op: 'redis-settle', name: 'replica-priority', priorities: [] }] as const;
-  let answers = false;
+  let isReachable = false;
   const journal = journalIn(env, async () => {
-    if (!answers) throw new StackError('unreachable', 'redis1 refuses connections');
+    if (!isReachable) throw new StackError('unreachable', 'redis1 refuses connections');
     return 'replica-priority of redis1 is 100 again';
   });
   const release = await journal.keep('leadership moves', undo);
@@ -81,7 +81,7 @@ test('a failed undo does not block a later change, which retries the undo first'
   expect(await journal.unsettled()).toEqual([]);
   const whole = await journal.keep('change of profile to full', []);
   await expect(journal.settle()).rejects.toThrow('redis1 refuses connections');
-  answers = true;
+  isReachable = true;
   await journal.settle();
   const { entries } = await openJournal({ env, project: 'shop' }).list();
   expect(entries.map(({ what }) => what)).toEqual(['change of profile to full']);

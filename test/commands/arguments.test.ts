@@ -97,15 +97,15 @@ test.each([
   [['--project'], /--project needs a value/],
   [['--project', '--json'], /--(json|project)/],
 ])('%j is rejected with a one-line message that states what is allowed', (argv, message) => {
-  let said = '';
+  let errorMessage = '';
   try {
     parse(...argv);
   } catch (error) {
     expect(error).toMatchObject({ kind: 'usage' });
-    said = (error as Error).message;
+    errorMessage = (error as Error).message;
   }
-  expect(said).toMatch(message);
-  expect(said).not.toContain('\n');
+  expect(errorMessage).toMatch(message);
+  expect(errorMessage).not.toContain('\n');
 });
 
 test('metrics polls less often than the UI unless --interval is given', () => {

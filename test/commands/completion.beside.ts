@@ -27,12 +27,12 @@ const shells = {
 } as const;
 type Shell = keyof typeof shells;
 /** Bash is always tested; the other shells only if they are installed. */
-const there = (Object.keys(shells) as Shell[]).filter((shell) => {
+const installedShells = (Object.keys(shells) as Shell[]).filter((shell) => {
   if (shell === 'bash') return true;
-  return (process.env.PATH ?? '').split(delimiter).some((at) => isThere(join(at, shell)));
+  return (process.env.PATH ?? '').split(delimiter).some((at) => isInstalled(join(at, shell)));
 });
 
-function isThere(path: string): boolean {
+function isInstalled(path: string): boolean {
   try {
     execFileSync(path, ['--version'], { stdio: 'ignore' });
     return true;
@@ -69,7 +69,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true });
 });
 
-test.each(there)('%s completes commands, drills, services and files', async (shell) => {
+test.each(installedShells)('%s completes commands, drills, services and files', async (shell) => {
   const terminal = openTerminal({ command: shell, args: shells[shell].args, env, cwd: work, columns: 100, rows: 30 });
   onTestFinished(() => terminal.close());
   for (const [typed, completed] of [

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { type Lookup, lookupIn, offer } from '../../source/commands/completion.ts';
+import { type CompletionLookup, completeArguments, createCompletionLookup } from '../../source/commands/completion.ts';
 
-const lookup: Lookup = async (what, said) => [`${what}-of-${said.project ?? 'any'}`, 'another'];
+const lookup: CompletionLookup = async (what, typedFlags) => [`${what}-of-${typedFlags.project ?? 'any'}`, 'another'];
 const offered = async (...words: string[]) =>
-  (await offer(words, lookup))
+  (await completeArguments(words, lookup))
     .split('\n')
     .filter(Boolean)
     .map((line) => line.split('\t')[0]);
@@ -29,9 +29,9 @@ test.each([
 });
 
 test('without an engine or compose file, lookups return nothing and do not fail', async () => {
-  const look = lookupIn({ ...process.env, DOCKER_HOST: 'unix:///nowhere/engine.sock' });
-  expect(await look('service', {})).toEqual([]);
-  expect(await look('profile', { composeFile: '/nowhere/compose.yaml' })).toEqual([]);
-  expect(await look('profile', {})).toEqual(['backend', 'full', 'minimal', 'proxy']);
-  expect(await look('drill', {})).toContain('patroni-leader-kill');
+  const lookUp = createCompletionLookup({ ...process.env, DOCKER_HOST: 'unix:///nowhere/engine.sock' });
+  expect(await lookUp('service', {})).toEqual([]);
+  expect(await lookUp('profile', { composeFile: '/nowhere/compose.yaml' })).toEqual([]);
+  expect(await lookUp('profile', {})).toEqual(['backend', 'full', 'minimal', 'proxy']);
+  expect(await lookUp('drill', {})).toContain('patroni-leader-kill');
 });

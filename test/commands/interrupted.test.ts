@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { httpEngine, standard } from '../engine/http-engine.ts';
-import { within } from '../helpers/within.ts';
+import { httpEngine, standardEngineRoutes } from '../engine/http-engine.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 const cli = join(import.meta.dirname, '../../source/cli.ts');
 
@@ -19,16 +19,16 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
     writeFileSync(join(folder, 'docker'), `#!/bin/sh\n(trap "" TERM; touch ${started}; exec sleep 3) &\nwait\n`, {
       mode: 0o755,
     });
-    const { address } = await httpEngine(standard);
+    const { address } = await httpEngine(standardEngineRoutes);
     const env = { PATH: `${folder}:${process.env.PATH}`, HOME: folder };
     const child = spawn(process.execPath, [cli, 'down', '--project', 'theirs', '--host', address], { env });
-    const said = text(child.stderr);
+    const stderrText = text(child.stderr);
     await expect.poll(() => existsSync(started)).toBe(true);
     const began = performance.now();
     child.kill(signal);
     expect(await once(child, 'exit')).toEqual([130, null]);
-    within(performance.now() - began, 1_000);
-    expect(await said).toContain('interrupted; `paws-top down` goes on from here');
+    expectWithinMs(performance.now() - began, 1_000);
+    expect(await stderrText).toContain('interrupted; `paws-top down` goes on from here');
   },
   15_000,
 );

@@ -1,4 +1,4 @@
-import { type Command, commands } from '../../source/commands/command-table.ts';
+import { type CommandSpec, commands } from '../../source/commands/command-table.ts';
 import { type FlagLine, flagLine } from '../../source/commands/flag-line.ts';
 import { globalFlags, screenFlags } from '../../source/commands/flags.ts';
 import { aboutText, exitsText, usageOf } from '../../source/commands/help.ts';
@@ -10,7 +10,7 @@ const flagRows = (lines: readonly FlagLine[]): string[] =>
     ? []
     : ['', '| flag | |', '| --- | --- |', ...lines.map(({ typed, does }) => `| \`${cell(typed)}\` | ${cell(does)} |`)];
 
-const section = (name: string, command: Command): string[] => [
+const section = (name: string, command: CommandSpec): string[] => [
   '',
   `### ${name}`,
   '',

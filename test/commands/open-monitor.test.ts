@@ -1,17 +1,17 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { openMonitor } from '../../source/commands/open-monitor.ts';
-import { ownState } from '../drills/journal-entries.ts';
+import { tempStateEnv } from '../drills/journal-entries.ts';
 
 test('past states are kept in memory only with keepsPast', async () => {
   const flags = { ...defaultFlags, host: 'unix:///nowhere/docker.sock' };
-  const seen = async (keepsPast: boolean) => {
-    const monitor = openMonitor({ flags, env: ownState(), whole: true, keepsPast });
+  const hasPast = async (keepsPast: boolean) => {
+    const monitor = openMonitor({ flags, env: tempStateEnv(), whole: true, keepsPast });
     onTestFinished(() => monitor.stop());
     monitor.start();
     await expect.poll(() => monitor.store.get()).not.toBeNull();
     return monitor.past.range !== null;
   };
-  expect(await seen(true)).toBe(true);
-  expect(await seen(false)).toBe(false);
+  expect(await hasPast(true)).toBe(true);
+  expect(await hasPast(false)).toBe(false);
 });

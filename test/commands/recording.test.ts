@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { CommandMeans } from '../../source/commands/command-means.ts';
+import type { CommandDependencies } from '../../source/commands/command-means.ts';
 import { record } from '../../source/commands/recording/record.ts';
 import { parseAt } from '../../source/commands/recording/recording-at.ts';
-import { statusFrom } from '../../source/commands/recording/recording-status.ts';
+import { printRecordedStatus } from '../../source/commands/recording/recording-status.ts';
 import { report } from '../../source/stack/assess.ts';
 import { having, now, stopped } from '../helpers/snapshots.ts';
-import { newPath, recorderAt, seenAt } from '../monitor/recordings.ts';
+import { healthySnapshotAfter, recorderAt, tempRecordingPath } from '../monitor/recordings.ts';
 
 const range = { from: now, to: now + 3_600_000 };
 const clock = (at: number): string => new Date(at).toTimeString().slice(0, 8);
@@ -43,9 +43,13 @@ test.each(['+2h', '2h', '2020-01-01'])(
 
 /** Records a stack that loses a member after one second. */
 async function recorded() {
-  const path = newPath();
+  const path = tempRecordingPath();
   const { recorder, publish } = recorderAt(path);
-  const served = [seenAt(0), having(seenAt(1_000), stopped('etcd3')), having(seenAt(2_000), stopped('etcd3'))];
+  const served = [
+    healthySnapshotAfter(0),
+    having(healthySnapshotAfter(1_000), stopped('etcd3')),
+    having(healthySnapshotAfter(2_000), stopped('etcd3')),
+  ];
   for (const snapshot of served) publish(snapshot);
   await recorder.stop();
   return { path, served };
@@ -56,7 +60,7 @@ async function printed(path: string, at?: string, json = true) {
   const write = async (more: string) => void texts.push(more);
   const said: string[] = [];
   const options = { json, color: false, width: 100, ascii: false, write, say: (line: string) => void said.push(line) };
-  return { code: await statusFrom(path, { at, wait: false }, options), text: texts.join(''), said };
+  return { code: await printRecordedStatus(path, { at, wait: false }, options), text: texts.join(''), said };
 }
 
 test('status on a recording prints the report of that time and exits with its verdict', async () => {
@@ -66,35 +70,37 @@ test('status on a recording prints the report of that time and exits with its ve
     ['+1s', 1, 1],
     [undefined, 2, 1],
   ] as const) {
-    const told = await printed(path, at);
-    expect(told).toMatchObject({ code, said: [] });
-    expect(told.text).toBe(`${JSON.stringify(report(served[index] ?? seenAt(0)), null, 2)}\n`);
+    const result = await printed(path, at);
+    expect(result).toMatchObject({ code, said: [] });
+    expect(result.text).toBe(`${JSON.stringify(report(served[index] ?? healthySnapshotAfter(0)), null, 2)}\n`);
   }
   expect((await printed(path, '+1s', false)).text).toMatch(/^DEGRADED /);
 });
 
 test('status for a gap in the recording warns that it shows the last earlier report', async () => {
-  const path = newPath();
+  const path = tempRecordingPath();
   const { recorder, publish } = recorderAt(path);
-  for (const ms of [0, 1_000, 8 * 3_600_000]) publish(seenAt(ms));
+  for (const ms of [0, 1_000, 8 * 3_600_000]) publish(healthySnapshotAfter(ms));
   await recorder.stop();
   const { said, text } = await printed(path, '+3h');
   expect(said).toEqual([
     expect.stringMatching(/^nothing was recorded from .*:12 to .*:11: this is how it was before$/),
   ]);
-  expect(JSON.parse(text)).toEqual(report(seenAt(1_000)));
+  expect(JSON.parse(text)).toEqual(report(healthySnapshotAfter(1_000)));
   expect((await printed(path, '+3s')).said).toEqual([]);
 });
 
 test('recording to the name demo is refused, because replay could not open it', async () => {
-  const means = { flags: {}, words: ['demo'], env: {} } as unknown as CommandMeans;
+  const means = { flags: {}, words: ['demo'], env: {} } as unknown as CommandDependencies;
   await expect(record(means)).rejects.toThrow(/name another file, or \.\/demo$/);
 });
 
 test('an invalid file, or --wait with --from, is reported as an error', async () => {
-  const path = newPath();
+  const path = tempRecordingPath();
   writeFileSync(path, 'something else');
   await expect(printed(path)).rejects.toThrow(/is no recording of paws-top/);
   const options = { json: true, color: false, width: 100, ascii: false, write: async () => {}, say: () => {} };
-  await expect(statusFrom(path, { at: undefined, wait: true }, options)).rejects.toThrow(/leave out --wait, or --from/);
+  await expect(printRecordedStatus(path, { at: undefined, wait: true }, options)).rejects.toThrow(
+    /leave out --wait, or --from/,
+  );
 });

@@ -35,8 +35,8 @@ export function readAsciicast(text: string): Asciicast {
   if (version !== 2 || columns === undefined || rows === undefined)
     throw new Error('this is no asciicast of version 2');
   const events = rest.flatMap((line): CastEvent[] => {
-    const [at, kind, said] = JSON.parse(line) as [number, string, string];
-    return kind === 'o' || kind === 'm' ? [{ at, kind, text: said }] : [];
+    const [at, kind, data] = JSON.parse(line) as [number, string, string];
+    return kind === 'o' || kind === 'm' ? [{ at, kind, text: data }] : [];
   });
   return { columns, rows, title, events };
 }

@@ -1,7 +1,7 @@
 import type { Asciicast, CastEvent } from './asciicast.ts';
 
 /** One playback step. It happens after `ms` of playback time, which corresponds to `realMs` of recorded time. */
-export type Step = {
+export type PlaybackStep = {
   readonly ms: number;
   readonly realMs: number;
   readonly output: string;
@@ -13,8 +13,8 @@ export type Step = {
  * plays N times faster, and `hold MS` freezes the picture. Other cues are passed through: `say TEXT`, `key NAME`, `type
  * LETTER`, `chapter NAME`, `end`.
  */
-export function directed({ events }: Asciicast): readonly Step[] {
-  const steps: Step[] = [];
+export function applyCues({ events }: Asciicast): readonly PlaybackStep[] {
+  const steps: PlaybackStep[] = [];
   let [seenAt, speed, started] = [0, 1, false];
   for (const { at, kind, text } of events) {
     const realMs = started ? (at - seenAt) * 1_000 : 0;
@@ -34,10 +34,10 @@ export function directed({ events }: Asciicast): readonly Step[] {
 }
 
 /** Returns the retimed recording as a playable asciicast, keeping only the chapter markers. */
-export function cutOf(cast: Asciicast): Asciicast {
+export function toEditedCast(cast: Asciicast): Asciicast {
   const events: CastEvent[] = [];
   let [at, before] = [0, ''];
-  for (const { ms, output, cue } of directed(cast)) {
+  for (const { ms, output, cue } of applyCues(cast)) {
     at += ms / 1_000;
     if (at === 0) before += output;
     else if (output !== '') events.push({ at, kind: 'o', text: output });

@@ -1,10 +1,10 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { emulator } from '../helpers/emulator.ts';
+import { createTerminalEmulator } from '../helpers/emulator.ts';
 import { type Asciicast, readAsciicast, writeAsciicast } from './asciicast.ts';
-import { cutOf } from './cues.ts';
-import { filmOf } from './film.ts';
+import { toEditedCast } from './cues.ts';
+import { renderGif } from './film.ts';
 import { readGif } from './gif-blocks.ts';
 import { openGlyphs } from './glyphs.ts';
 import { chapters } from './walk-through.ts';
@@ -15,7 +15,7 @@ const cast = join(import.meta.dirname, 'walk-through.cast');
 
 /** Returns all distinct frames of a recording as one text. */
 async function shownIn({ columns, rows, events }: Asciicast): Promise<string> {
-  const screen = emulator(columns, rows);
+  const screen = createTerminalEmulator(columns, rows);
   const frames = new Set<string>();
   for (const { kind, text } of events) {
     if (kind === 'o') await new Promise<void>((resolve) => screen.write(text, resolve));
@@ -104,7 +104,7 @@ const short: Asciicast = {
 };
 
 test('the GIF honours speed and hold cues, merges unchanged frames and keeps the text in place', async () => {
-  const { width, height, frames } = readGif(await filmOf(short, openGlyphs(8)));
+  const { width, height, frames } = readGif(await renderGif(short, openGlyphs(8)));
   expect({ width, height }).toEqual({ width: 20 * 8 + 24, height: 3 * 16 + 16 + 48 });
   const total = frames.reduce((sum, { delayMs }) => sum + delayMs, 0);
   expect(Math.abs(total - (1_000 + 1_000 + 3_000 + 4_000))).toBeLessThanOrEqual(120);
@@ -132,7 +132,7 @@ function picturesOf(frames: ReturnType<typeof readGif>['frames'], width: number,
 }
 
 test('an edited recording starts at the cut, keeps its chapters and survives a write and read round trip', () => {
-  const played = readAsciicast(writeAsciicast(cutOf(short)));
+  const played = readAsciicast(writeAsciicast(toEditedCast(short)));
   expect(played.events.map(({ at, kind }) => [at, kind])).toEqual([
     [0, 'o'],
     [0, 'm'],
@@ -140,7 +140,7 @@ test('an edited recording starts at the cut, keeps its chapters and survives a w
     [6, 'o'],
     [7, 'o'],
   ]);
-  expect(played).toEqual(cutOf(short));
+  expect(played).toEqual(toEditedCast(short));
   expect(() => readAsciicast('{"version":1}\n')).toThrow(/version 2/);
 });
 

@@ -9,11 +9,11 @@ import { secretsFile } from '../../source/engine/compose/secrets.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli } from '../helpers/pty.ts';
 import { type Asciicast, readAsciicast, writeAsciicast } from './asciicast.ts';
-import { cutOf } from './cues.ts';
-import { filmOf } from './film.ts';
+import { toEditedCast } from './cues.ts';
+import { renderGif } from './film.ts';
 import { openGlyphs } from './glyphs.ts';
 import { leaderKill } from './leader-kill.ts';
-import { record } from './stage.ts';
+import { recordDemo } from './stage.ts';
 import { walkThrough } from './walk-through.ts';
 
 /**
@@ -36,7 +36,7 @@ const size = { columns: 110, rows: 35 };
 /** The width of a character in pixels: twice the size shown in the README, for high-density displays. */
 const cellWidth = 12;
 const root = join(import.meta.dirname, '..', '..');
-const say = (text: string) => process.stderr.write(`${text}\n`);
+const log = (text: string) => process.stderr.write(`${text}\n`);
 
 if (values.recording) await makeRecording(values.out ?? join(import.meta.dirname, 'demo.paws'));
 else if (values.cast) await makeCast(values.out ?? join(import.meta.dirname, 'walk-through.cast'));
@@ -44,27 +44,31 @@ else await makeGif(values.out ?? join(root, 'demo.gif'));
 
 async function makeGif(path: string): Promise<void> {
   const cast =
-    values.from === undefined ? await played('paws-top', leaderKill) : readAsciicast(readFileSync(values.from, 'utf8'));
+    values.from === undefined
+      ? await recordScenario('paws-top', leaderKill)
+      : readAsciicast(readFileSync(values.from, 'utf8'));
   if (values.keep !== undefined) await writeFile(values.keep, writeAsciicast(cast));
-  say('painting');
-  const gif = await filmOf(cast, openGlyphs(cellWidth));
+  log('painting');
+  const gif = await renderGif(cast, openGlyphs(cellWidth));
   await writeFile(path, gif);
-  say(`${path}: ${(gif.length / 1e6).toFixed(2)} MB`);
+  log(`${path}: ${(gif.length / 1e6).toFixed(2)} MB`);
 }
 
 async function makeCast(path: string): Promise<void> {
   const breakSomething = () => run(['drill', 'redis-master-kill', '--yes'], 120_000);
-  const cast = await played('paws-top: a walk through its screens', (stage) => walkThrough(stage, breakSomething));
-  const text = writeAsciicast(cutOf(cast));
+  const cast = await recordScenario('paws-top: a walk through its screens', (stage) =>
+    walkThrough(stage, breakSomething),
+  );
+  const text = writeAsciicast(toEditedCast(cast));
   await writeFile(path, text);
-  say(`${path}: ${(text.length / 1e6).toFixed(2)} MB`);
+  log(`${path}: ${(text.length / 1e6).toFixed(2)} MB`);
 }
 
 /** Records a few healthy seconds, a Patroni leader kill, and a few seconds after the recovery. */
 async function makeRecording(path: string): Promise<void> {
   await bringUp();
   await rm(path, { force: true });
-  say('recording');
+  log('recording');
   const recorder = spawn(process.execPath, [cli, 'record', path, '--project', project], { stdio: 'ignore' });
   const ended = once(recorder, 'exit');
   await sleep(8_000);
@@ -74,20 +78,20 @@ async function makeRecording(path: string): Promise<void> {
   recorder.kill('SIGINT');
   const [code] = await ended;
   if (code !== 0) throw new Error(`record: exit ${code}`);
-  say(`${path}: ${((await stat(path)).size / 1e6).toFixed(2)} MB`);
+  log(`${path}: ${((await stat(path)).size / 1e6).toFixed(2)} MB`);
 }
 
 async function bringUp(): Promise<void> {
-  say(`bringing ${project} up`);
+  log(`bringing ${project} up`);
   await run(['up', 'full', '--install'], 600_000);
   await run(['status', '--wait', '--timeout', '100'], 110_000);
 }
 
 /** Records a scenario on the healthy full stack, and waits until the stack is healthy again. */
-async function played(title: string, play: Parameters<typeof record>[1]): Promise<Asciicast> {
+async function recordScenario(title: string, play: Parameters<typeof recordDemo>[1]): Promise<Asciicast> {
   await bringUp();
-  say('recording');
-  const cast = await record({ args: ['--project', project], ...size, title }, play);
+  log('recording');
+  const cast = await recordDemo({ args: ['--project', project], ...size, title }, play);
   await run(['status', '--wait', '--timeout', '100'], 110_000);
   refuseSecrets(cast);
   return cast;

@@ -1,9 +1,9 @@
 import xterm from '@xterm/headless';
 import type { Asciicast } from './asciicast.ts';
-import { directed } from './cues.ts';
-import { type Frame, writeGif } from './gif.ts';
+import { applyCues } from './cues.ts';
+import { type GifFrame, writeGif } from './gif.ts';
 import type { Glyphs } from './glyphs.ts';
-import { createPainter, type Strip } from './painter.ts';
+import { type CaptionStrip, createPainter } from './painter.ts';
 
 /** Time between two frames, in playback time. GIF delays are in hundredths of a second. */
 const slotMs = 120;
@@ -11,18 +11,24 @@ const slotMs = 120;
 const keyMs = 1_400;
 
 /**
- * Renders a recording as a GIF, following its cues (see `directed`). `say TEXT` shows a caption below the screen, `key
+ * Renders a recording as a GIF, following its cues (see `applyCues`). `say TEXT` shows a caption below the screen, `key
  * NAME` shows a key, `type LETTER` appends to that key, and `speed N` shows the speed-up. No frame is captured while
  * the program is partway through drawing one.
  */
-export async function filmOf(cast: Asciicast, glyphs: Glyphs): Promise<Uint8Array> {
+export async function renderGif(cast: Asciicast, glyphs: Glyphs): Promise<Uint8Array> {
   const painter = createPainter(glyphs, cast.columns, cast.rows);
   const terminal = new xterm.Terminal({ cols: cast.columns, rows: cast.rows, allowProposedApi: true });
-  const frames: Frame[] = [];
-  let strip: Strip & { readonly keysUntil: number } = { caption: '', keys: [], speed: 1, elapsedMs: 0, keysUntil: 0 };
+  const frames: GifFrame[] = [];
+  let strip: CaptionStrip & { readonly keysUntil: number } = {
+    caption: '',
+    keys: [],
+    speed: 1,
+    elapsedMs: 0,
+    keysUntil: 0,
+  };
   let [filmMs, slots] = [0, 0];
 
-  const shoot = (): void => {
+  const captureFrame = (): void => {
     if (terminal.modes.synchronizedOutputMode) return;
     const wanted = Math.floor(filmMs / slotMs) - slots;
     if (wanted <= 0) return;
@@ -40,10 +46,10 @@ export async function filmOf(cast: Asciicast, glyphs: Glyphs): Promise<Uint8Arra
     for (let step = 0; step < steps; step++) {
       filmMs += ms / steps;
       strip = { ...strip, elapsedMs: strip.elapsedMs + realMs / steps };
-      shoot();
+      captureFrame();
     }
   };
-  const follow = (name: string, value: string): void => {
+  const applyCue = (name: string, value: string): void => {
     const pressed = (keys: readonly string[]) => {
       strip = { ...strip, keys: keys.slice(-3), keysUntil: filmMs + keyMs };
     };
@@ -54,10 +60,10 @@ export async function filmOf(cast: Asciicast, glyphs: Glyphs): Promise<Uint8Arra
     else if (name === 'speed') strip = { ...strip, speed: Number(value) };
   };
 
-  for (const { ms, realMs, output, cue } of directed(cast)) {
+  for (const { ms, realMs, output, cue } of applyCues(cast)) {
     if (ms > 0) run(ms, realMs);
     if (output !== '') await new Promise<void>((resolve) => terminal.write(output, resolve));
-    if (cue !== null) follow(cue.name, cue.value);
+    if (cue !== null) applyCue(cue.name, cue.value);
   }
   return writeGif(frames, painter.palette());
 }

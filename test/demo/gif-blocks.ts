@@ -1,13 +1,13 @@
 type Box = { readonly left: number; readonly top: number; readonly width: number; readonly height: number };
 /** A parsed frame. `pixels` decodes on demand, because that is slow for a large box. */
-type Read = { readonly box: Box; readonly delayMs: number; readonly pixels: () => Uint8Array };
+type ParsedFrame = { readonly box: Box; readonly delayMs: number; readonly pixels: () => Uint8Array };
 
 /** Parses a GIF according to its specification. `loops` is 0 for an endless loop and null for a single playback. */
 export function readGif(data: Uint8Array) {
   const word = (at: number) => (data[at] ?? 0) | ((data[at + 1] ?? 0) << 8);
   const text = (from: number, to: number) => Buffer.from(data.subarray(from, to)).toString('latin1');
   const flags = data[10] ?? 0;
-  const frames: Read[] = [];
+  const frames: ParsedFrame[] = [];
   let loops: number | null = null;
   let delayMs = 0;
   let at = 13 + (flags & 0x80 ? 3 * 2 ** ((flags & 7) + 1) : 0);
@@ -27,24 +27,24 @@ export function readGif(data: Uint8Array) {
     if (kind === 0x21) {
       const label = data[at + 1];
       at += 2;
-      const said = blocks();
-      if (label === 0xf9) delayMs = ((said[1] ?? 0) | ((said[2] ?? 0) << 8)) * 10;
-      if (label === 0xff && Buffer.from(said).toString('latin1', 0, 11) === 'NETSCAPE2.0') {
-        loops = (said[12] ?? 0) | ((said[13] ?? 0) << 8);
+      const payload = blocks();
+      if (label === 0xf9) delayMs = ((payload[1] ?? 0) | ((payload[2] ?? 0) << 8)) * 10;
+      if (label === 0xff && Buffer.from(payload).toString('latin1', 0, 11) === 'NETSCAPE2.0') {
+        loops = (payload[12] ?? 0) | ((payload[13] ?? 0) << 8);
       }
     } else if (kind === 0x2c) {
       const box = { left: word(at + 1), top: word(at + 3), width: word(at + 5), height: word(at + 7) };
       const bits = data[at + 10] ?? 0;
       at += 11;
       const packed = blocks();
-      frames.push({ box, delayMs, pixels: () => expanded(packed, bits) });
+      frames.push({ box, delayMs, pixels: () => decompressLzw(packed, bits) });
     } else throw new Error(`no block of a GIF begins with ${kind}, at ${at} of ${data.length}`);
   }
   return { version: text(0, 6), width: word(6), height: word(8), loops, frames };
 }
 
 /** Decompresses LZW data as an image viewer does. */
-function expanded(data: Uint8Array, bits: number): Uint8Array {
+function decompressLzw(data: Uint8Array, bits: number): Uint8Array {
   const clear = 1 << bits;
   const out: number[] = [];
   let table: Uint8Array[] = [];

@@ -1,10 +1,10 @@
 /** A picture of palette indices, row by row. */
 export type Picture = { readonly width: number; readonly height: number; readonly pixels: Uint8Array };
 /** `delayMs` is how long the frame is shown. GIF stores it in hundredths of a second. */
-export type Frame = { readonly picture: Picture; readonly delayMs: number };
+export type GifFrame = { readonly picture: Picture; readonly delayMs: number };
 
 /** The transparent palette index, used for pixels that are the same as in the previous frame. */
-export const unchanged = 255;
+export const transparentIndex = 255;
 
 type Box = { readonly left: number; readonly top: number; readonly width: number; readonly height: number };
 
@@ -12,7 +12,7 @@ type Box = { readonly left: number; readonly top: number; readonly width: number
  * Encodes a looping GIF89a (w3.org/Graphics/GIF/spec-gif89a.txt) with one palette of at most 255 `0xrrggbb` colours.
  * Each frame stores only the changed rectangle, with unchanged pixels transparent if that compresses better.
  */
-export function writeGif(frames: readonly Frame[], palette: readonly number[]): Uint8Array {
+export function writeGif(frames: readonly GifFrame[], palette: readonly number[]): Uint8Array {
   const [first] = frames;
   if (first === undefined) throw new Error('a GIF has at least one frame');
   const { width, height } = first.picture;
@@ -25,10 +25,10 @@ export function writeGif(frames: readonly Frame[], palette: readonly number[]): 
   let before: Picture | null = null;
   for (const { picture, delayMs } of frames) {
     const box = before === null ? { left: 0, top: 0, width, height } : changedBox(before, picture);
-    const whole = compressed(cut(picture, box, null));
-    const sparse = before === null ? whole : compressed(cut(picture, box, before));
+    const whole = compressLzw(crop(picture, box, null));
+    const sparse = before === null ? whole : compressLzw(crop(picture, box, before));
     // Disposal method 1: the frame stays, and the next one is drawn over it.
-    parts.push(bytes(0x21, 0xf9, 4, 0b101, ...word(Math.round(delayMs / 10)), unchanged, 0));
+    parts.push(bytes(0x21, 0xf9, 4, 0b101, ...word(Math.round(delayMs / 10)), transparentIndex, 0));
     parts.push(bytes(0x2c, ...word(box.left), ...word(box.top), ...word(box.width), ...word(box.height), 0));
     parts.push(sparse.length < whole.length ? sparse : whole);
     before = picture;
@@ -40,8 +40,8 @@ const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const word = (value: number): [number, number] => [value & 0xff, value >> 8];
 
 function colours(palette: readonly number[]): Uint8Array {
-  if (palette.length > unchanged)
-    throw new Error(`${palette.length} colours; a GIF takes ${unchanged} beside "unchanged"`);
+  if (palette.length > transparentIndex)
+    throw new Error(`${palette.length} colours; a GIF takes ${transparentIndex} beside "unchanged"`);
   const table = new Uint8Array(256 * 3);
   for (const [index, colour] of palette.entries()) {
     table.set([colour >> 16, (colour >> 8) & 0xff, colour & 0xff], index * 3);
@@ -67,13 +67,13 @@ function changedBox(before: Picture, after: Picture): Box {
 }
 
 /** Crops the picture to the box. Pixels that equal those in `before`, if given, become transparent. */
-function cut({ width, pixels }: Picture, box: Box, before: Picture | null): Uint8Array {
+function crop({ width, pixels }: Picture, box: Box, before: Picture | null): Uint8Array {
   const out = new Uint8Array(box.width * box.height);
   for (let row = 0; row < box.height; row++) {
     const from = (box.top + row) * width + box.left;
     for (let column = 0; column < box.width; column++) {
       const pixel = pixels[from + column] ?? 0;
-      out[row * box.width + column] = before?.pixels[from + column] === pixel ? unchanged : pixel;
+      out[row * box.width + column] = before?.pixels[from + column] === pixel ? transparentIndex : pixel;
     }
   }
   return out;
@@ -84,13 +84,13 @@ const end = 257;
 const codes = 4_096;
 
 /** LZW with codes of 9 to 12 bits, in blocks of up to 255 bytes (appendix F of the specification). */
-function compressed(pixels: Uint8Array): Uint8Array {
+function compressLzw(pixels: Uint8Array): Uint8Array {
   const out: number[] = [];
-  let [bits, held, size, next] = [0, 0, 9, end + 1];
+  let [bits, bitCount, size, next] = [0, 0, 9, end + 1];
   const put = (code: number): void => {
-    bits |= code << held;
-    held += size;
-    for (; held >= 8; held -= 8) {
+    bits |= code << bitCount;
+    bitCount += size;
+    for (; bitCount >= 8; bitCount -= 8) {
       out.push(bits & 0xff);
       bits >>>= 8;
     }
@@ -119,7 +119,7 @@ function compressed(pixels: Uint8Array): Uint8Array {
   }
   put(prefix);
   put(end);
-  if (held > 0) out.push(bits & 0xff);
+  if (bitCount > 0) out.push(bits & 0xff);
   return blocks(out);
 }
 

@@ -29,7 +29,7 @@ export function openGlyphs(cellWidth: number): Glyphs {
         const shape = shapeOf(character, cellWidth, cellHeight);
         const font = isBold ? bold : regular;
         if (font === undefined) throw new Error('no font');
-        coverage = shape ?? letter(font, character, cellWidth, cellHeight);
+        coverage = shape ?? rasterizeGlyph(font, character, cellWidth, cellHeight);
         known.set(key, coverage);
       }
       return coverage;
@@ -42,7 +42,7 @@ function fontOf(address: string): Font {
   return opentype.parse(buffer.slice(byteOffset, byteOffset + byteLength));
 }
 
-function letter(font: Font, character: string, width: number, height: number): Coverage {
+function rasterizeGlyph(font: Font, character: string, width: number, height: number): Coverage {
   const glyph = font.charToGlyph(character);
   if (glyph.index === 0) throw new Error(`the font has no ${character}`);
   const size = (width * font.unitsPerEm) / (font.charToGlyph('M').advanceWidth ?? 1);

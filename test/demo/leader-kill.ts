@@ -5,7 +5,7 @@ const drill = 'patroni-leader-kill';
 /** The demo script: shows the overview, kills the Patroni leader from the UI, then shows the failover and the report. */
 export async function leaderKill(stage: Stage): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
-  await waitFor((shown) => allWell(shown) && / cpu +\d/.test(shown), 30_000);
+  await waitFor((shown) => isAllHealthy(shown) && / cpu +\d/.test(shown), 30_000);
   cue('cut');
   cue('say The whole stack at a glance');
   await watch(4);
@@ -51,12 +51,12 @@ export async function leaderKill(stage: Stage): Promise<void> {
   await press('Esc', /Break something|1 (▲ )?Containers/);
   if (/Break something/.test(screen())) await press('Esc', /1 (▲ )?Containers/);
   cue('say Back at the overview: all well, and a timeline');
-  await waitFor(allWell, 30_000);
+  await waitFor(isAllHealthy, 30_000);
   cue('hold 2500');
   await press('v', /╭Events ── [\s\S]*● patroni/);
   cue('say What happened: every event, and the incident they make');
   cue('hold 5000');
 }
 
-const allWell = (screen: string): boolean =>
+const isAllHealthy = (screen: string): boolean =>
   / ● OK /.test(screen) && / 13 running /.test(screen) && /patroni\d ★ +leader +running/.test(screen);

@@ -1,10 +1,10 @@
 import type { IBufferCell, Terminal } from '@xterm/headless';
 import { blend, colours, createPalette, terminalColour } from './colours.ts';
-import { type Picture, unchanged } from './gif.ts';
+import { type Picture, transparentIndex } from './gif.ts';
 import type { Glyphs } from './glyphs.ts';
 
 /** The caption strip below the screen: the caption, the pressed keys and the clock. */
-export type Strip = {
+export type CaptionStrip = {
   readonly caption: string;
   readonly keys: readonly string[];
   /** Playback speed relative to real time. */
@@ -12,7 +12,7 @@ export type Strip = {
   /** Real time since the start of the recording. */
   readonly elapsedMs: number;
 };
-type Look = { readonly foreground: number; readonly background: number; readonly bold: boolean };
+type CellStyle = { readonly foreground: number; readonly background: number; readonly bold: boolean };
 
 /** Anti-aliasing levels between text and background. More would not be visible, and all colours must fit in one palette. */
 const shades = 7;
@@ -25,11 +25,11 @@ export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
   const width = columns * cellWidth + 2 * margin;
   const stripTop = rows * cellHeight + 2 * margin;
   const height = stripTop + cellHeight + 2 * margin;
-  const palette = createPalette(unchanged);
+  const palette = createPalette(transparentIndex);
   const ramps = new Map<string, readonly number[]>();
 
   /** Returns the palette indices of the gradient from the background colour to the text colour. */
-  const rampOf = ({ foreground, background }: Look): readonly number[] => {
+  const rampOf = ({ foreground, background }: CellStyle): readonly number[] => {
     const key = `${foreground} ${background}`;
     let ramp = ramps.get(key);
     if (ramp === undefined) {
@@ -41,15 +41,15 @@ export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
     return ramp;
   };
 
-  function paint(terminal: Terminal, strip: Strip): Picture {
+  function paint(terminal: Terminal, strip: CaptionStrip): Picture {
     const pixels = new Uint8Array(width * height);
     const fill = (left: number, top: number, w: number, h: number, colour: number) => {
       const index = palette.indexOf(colour);
       for (let y = top; y < top + h; y++) pixels.fill(index, y * width + left, y * width + left + w);
     };
-    const stamp = (character: string, left: number, top: number, look: Look) => {
-      const ramp = rampOf(look);
-      const coverage = character === ' ' ? null : glyphs.of(character, look.bold);
+    const stamp = (character: string, left: number, top: number, style: CellStyle) => {
+      const ramp = rampOf(style);
+      const coverage = character === ' ' ? null : glyphs.of(character, style.bold);
       for (let y = 0; y < cellHeight; y++) {
         for (let x = 0; x < cellWidth; x++) {
           const shade = Math.round((coverage?.[y * cellWidth + x] ?? 0) * shades);
@@ -57,9 +57,9 @@ export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
         }
       }
     };
-    const write = (text: string, column: number, look: Look) => {
+    const write = (text: string, column: number, style: CellStyle) => {
       for (const [index, character] of [...text].entries()) {
-        stamp(character, margin + (column + index) * cellWidth, stripTop + margin, look);
+        stamp(character, margin + (column + index) * cellWidth, stripTop + margin, style);
       }
     };
 
@@ -72,7 +72,7 @@ export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
       for (let column = 0; column < columns; column++) {
         const cell = line?.getCell(column);
         if (cell === undefined || cell.getWidth() === 0) continue;
-        stamp(cell.getChars() || ' ', margin + column * cellWidth, margin + row * cellHeight, lookOf(cell));
+        stamp(cell.getChars() || ' ', margin + column * cellWidth, margin + row * cellHeight, cellStyleOf(cell));
       }
     }
 
@@ -97,10 +97,10 @@ export function createPainter(glyphs: Glyphs, columns: number, rows: number) {
   return { width, height, paint, palette: palette.colours };
 }
 
-function lookOf(cell: IBufferCell): Look {
-  const colourOf = (mode: 'Fg' | 'Bg', usual: number): number => {
+function cellStyleOf(cell: IBufferCell): CellStyle {
+  const colourOf = (mode: 'Fg' | 'Bg', defaultColour: number): number => {
     if (cell[`is${mode}RGB`]()) return cell[`get${mode}Color`]();
-    return cell[`is${mode}Palette`]() ? terminalColour(cell[`get${mode}Color`]()) : usual;
+    return cell[`is${mode}Palette`]() ? terminalColour(cell[`get${mode}Color`]()) : defaultColour;
   };
   const own = { foreground: colourOf('Fg', colours.foreground), background: colourOf('Bg', colours.background) };
   const { foreground, background } = cell.isInverse()

@@ -11,7 +11,7 @@ export type Stage = {
   readonly waitFor: (condition: Condition, timeoutMs?: number) => Promise<void>;
   readonly screen: PtyTerminal['screen'];
   /** Presses a key, shows it below the screen, and waits for the expected result. */
-  readonly press: (key: string, brings: Condition, timeoutMs?: number) => Promise<void>;
+  readonly press: (key: string, expected: Condition, timeoutMs?: number) => Promise<void>;
   /** Types text one letter at a time, waiting for each letter to appear. */
   readonly type: (text: string) => Promise<void>;
   /** Records a cue; see `filmOf`. */
@@ -28,13 +28,13 @@ type StageOptions = {
 };
 
 /** Runs a script against the real UI in its own terminal and returns the recording. */
-export async function record(options: StageOptions, play: (stage: Stage) => Promise<void>): Promise<Asciicast> {
+export async function recordDemo(options: StageOptions, play: (stage: Stage) => Promise<void>): Promise<Asciicast> {
   const { args, columns, rows, title } = options;
   const begun = now();
   const events: CastEvent[] = [];
   const decoder = new StringDecoder('utf8');
   let midFrame = false;
-  const tell = (kind: CastEvent['kind'], text: string, at: number) =>
+  const addEvent = (kind: CastEvent['kind'], text: string, at: number) =>
     events.push({ at: (at - begun) / 1_000, kind, text });
   const terminal = openTerminal({
     args,
@@ -44,11 +44,11 @@ export async function record(options: StageOptions, play: (stage: Stage) => Prom
       const text = decoder.write(data);
       const [begins, ends] = [text.lastIndexOf(frameBegins), text.lastIndexOf(frameEnds)];
       if (begins !== ends) midFrame = begins > ends;
-      tell('o', text, at);
+      addEvent('o', text, at);
     },
   });
   const cue = (text: string): void => {
-    tell('m', text, now());
+    addEvent('m', text, now());
   };
   /** Also waits for the frame to end: a partial frame may meet the condition, and the next cue would then land inside it. */
   const waitFor: Stage['waitFor'] = async (condition, timeoutMs) => {
@@ -68,10 +68,10 @@ export async function record(options: StageOptions, play: (stage: Stage) => Prom
       waitFor,
       screen: terminal.screen,
       cue,
-      async press(key, brings, timeoutMs) {
+      async press(key, expected, timeoutMs) {
         cue(`key ${key}`);
         terminal.press(key);
-        await waitFor(brings, timeoutMs);
+        await waitFor(expected, timeoutMs);
       },
       async type(text) {
         let typed = '';

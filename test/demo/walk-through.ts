@@ -27,7 +27,7 @@ export async function walkThrough(stage: Stage, breakSomething: () => Promise<vo
     if (!overview(screen())) await press('Esc', overview);
   };
   /** Returns a condition that is met once this part of the screen has changed. */
-  const other = (part: RegExp) => {
+  const hasChanged = (part: RegExp) => {
     const before = part.exec(screen())?.[0];
     return (shown: string) => (part.exec(shown)?.[0] ?? before) !== before;
   };
@@ -49,7 +49,7 @@ export async function walkThrough(stage: Stage, breakSomething: () => Promise<vo
   await press('4', overview);
   await press('Enter', /╭redis\d ── /);
   await watch(3);
-  await press('PgDn', other(/\d+–\d+ of \d+/));
+  await press('PgDn', hasChanged(/\d+–\d+ of \d+/));
   await watch(2);
   await back();
 
@@ -70,7 +70,7 @@ export async function walkThrough(stage: Stage, breakSomething: () => Promise<vo
 
   chapter('time travel');
   for (const key of ['[', '.', '.', '.', ',', ']']) {
-    await press(key, other(/ PAST \S+| q quit/));
+    await press(key, hasChanged(/ PAST \S+| q quit/));
     await watch(1);
   }
   await back();
@@ -79,7 +79,7 @@ export async function walkThrough(stage: Stage, breakSomething: () => Promise<vo
   await press('!', /Break something ── [1-9]\d* drills/, 15_000);
   for (let times = 0; times < 3; times++) {
     await watch(1);
-    await press('↓', other(/── [a-z]+-[a-z-]+ ─/));
+    await press('↓', hasChanged(/── [a-z]+-[a-z-]+ ─/));
   }
   await watch(1);
   await back();
@@ -97,7 +97,7 @@ export async function walkThrough(stage: Stage, breakSomething: () => Promise<vo
   chapter('help');
   await press('?', /Next pane/);
   await watch(2);
-  await press('PgDn', other(/\d+–\d+ of \d+/));
+  await press('PgDn', hasChanged(/\d+–\d+ of \d+/));
   await watch(2);
   await back();
 }

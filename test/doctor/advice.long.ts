@@ -1,19 +1,28 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createRun } from '../../source/engine/run.ts';
-import { changePatroni, patroniWays } from '../../source/systems/patroni/actions/rest.ts';
+import { changePatroni, patroniConnections } from '../../source/systems/patroni/actions/rest.ts';
 import { withActions } from '../helpers/acting.ts';
-import { inside, sql } from '../helpers/drill.ts';
-import { broken, containerOf, docker, ensureStack, eventually, healthy, project, status } from '../helpers/stack.ts';
-import { withMeans } from '../helpers/stack-means.ts';
-import { afterwards, commandOf, findingLike, reasonLike, typed } from './advice.ts';
+import { execInService, sql } from '../helpers/drill.ts';
+import {
+  containerOf,
+  docker,
+  ensureStack,
+  eventually,
+  injectFaultForTest,
+  project,
+  status,
+  waitUntilHealthy,
+} from '../helpers/stack.ts';
+import { withActionDependencies } from '../helpers/stack-means.ts';
+import { fixCommandOf, runInClient, undoAfterTest, waitForFinding, waitForReason } from './advice.ts';
 
 // Reproduces problems reported by users of such stacks, checks the diagnosis, and follows the advice to recovery.
 
 beforeAll(ensureStack);
 
 const settings = (body: object) =>
-  withMeans(async ({ access }) =>
-    changePatroni(patroniWays(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
+  withActionDependencies(async ({ access }) =>
+    changePatroni(patroniConnections(await access())[0], { method: 'PATCH', path: '/config', body }, 5_000),
   );
 
 test('an etcd member that lost its volume rejoins after the action that the doctor recommends', async () => {
@@ -27,33 +36,37 @@ test('an etcd member that lost its volume rejoins after the action that the doct
   await remover.start();
   await removed;
   await container.start();
-  const found = await findingLike('containers.restart-loop', /this etcd.* lost its data/);
-  expect(commandOf(found)).toBe('x on it, "Rejoin cluster"');
+  const found = await waitForFinding('containers.restart-loop', /this etcd.* lost its data/);
+  expect(fixCommandOf(found)).toBe('x on it, "Rejoin cluster"');
   await withActions(async ({ act }) => {
     const { progress } = await act('etcd.rejoin', { on: lost });
     expect(progress).toMatchObject({ stage: 'done', result: `${lost} is a member again` });
   });
-  await healthy(10_000);
+  await waitUntilHealthy(10_000);
   expect((await status()).report.etcd?.quorum).toMatchObject({ size: 3, healthy: 3, canLose: 1 });
 }, 120_000);
 
 test('a changed Redis master password is reported with the new master, the data loss risk and a command that fixes it', async () => {
   const master = (await status()).report.redis?.master ?? '';
-  afterwards(async () => (await containerOf(master)).restart());
-  await typed('redis', master, 'config set requirepass by-hand\nclient kill type pubsub\nclient kill type normal');
+  undoAfterTest(async () => (await containerOf(master)).restart());
+  await runInClient(
+    'redis',
+    master,
+    'config set requirepass by-hand\nclient kill type pubsub\nclient kill type normal',
+  );
   const text = /^it wants another password than its container was started with; if it was master before \w+, what/;
-  const [, ...words] = commandOf(await findingLike('redis.password', text)).split(' ');
-  expect((await createRun(process.env)(['docker', ...words])).exitCode).toBe(0);
-  await healthy(40_000);
+  const [, ...args] = fixCommandOf(await waitForFinding('redis.password', text)).split(' ');
+  expect((await createRun(process.env)(['docker', ...args])).exitCode).toBe(0);
+  await waitUntilHealthy(40_000);
 }, 120_000);
 
 test('reports when every replica lags too far to take over, and a manually promoted replica becomes leader', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
   const replicas = ['patroni1', 'patroni2', 'patroni3'].filter((name) => name !== leader);
-  const [heir = ''] = replicas;
+  const [candidate = ''] = replicas;
   const frozen: (() => Promise<unknown>)[] = [];
   const thaw = () => Promise.all(frozen.map((one) => one()));
-  afterwards(async () => {
+  undoAfterTest(async () => {
     await thaw();
     await settings({ synchronous_mode: true });
   });
@@ -61,8 +74,8 @@ test('reports when every replica lags too far to take over, and a manually promo
   await eventually(async () => ((await sql(leader, 'show synchronous_standby_names')) === '' ? true : null), 15_000);
   for (const name of replicas) {
     const pid = await sql(name, 'select pid from pg_stat_wal_receiver');
-    frozen.push(() => inside(name, `kill -CONT ${pid} || true`));
-    await inside(name, `kill -STOP ${pid}`);
+    frozen.push(() => execInService(name, `kill -CONT ${pid} || true`));
+    await execInService(name, `kill -STOP ${pid}`);
   }
   await sql(
     leader,
@@ -70,46 +83,46 @@ test('reports when every replica lags too far to take over, and a manually promo
   );
   // The leader publishes its position once per Patroni loop, and the replicas compare against the last value.
   await eventually(async () => {
-    const rows = JSON.parse(await inside(heir, 'patronictl list -f json')) as {
+    const rows = JSON.parse(await execInService(candidate, 'patronictl list -f json')) as {
       Member: string;
       'Lag in MB'?: number;
     }[];
     return rows.every((row) => row.Member === leader || Number(row['Lag in MB'] ?? 0) > 4) || null;
   }, 15_000);
-  const start = await broken('kill', leader);
+  const start = await injectFaultForTest('kill', leader);
   // Registered here so that it runs before the cleanup that waits for a healthy stack.
   onTestFinished(async () => void (await thaw()));
   expect(
-    await reasonLike(
+    await waitForReason(
       /nobody may take over: patroni\d lacks [\d.]+M and patroni\d lacks .* start the last leader; or promote/,
     ),
   ).toBe('down');
   await eventually(
-    async () => ((await reasonLike(/^no leader: nobody may take over/)) === 'down' ? true : null),
+    async () => ((await waitForReason(/^no leader: nobody may take over/)) === 'down' ? true : null),
     40_000,
   );
-  await inside(heir, `patronictl failover --candidate ${heir} --force`);
+  await execInService(candidate, `patronictl failover --candidate ${candidate} --force`);
   // Resume only now: the WAL still in flight could let a replica catch up and take over by itself.
   await thaw();
-  await eventually(async () => ((await status()).report.patroni?.leader === heir ? true : null), 20_000);
+  await eventually(async () => ((await status()).report.patroni?.leader === candidate ? true : null), 20_000);
   await start();
 }, 240_000);
 
 test('a changed replication password is reported as the reason that replicas do not stream, with a command that fixes it', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
-  const mend = String.raw`\getenv it PATRONI_REPLICATION_PASSWORD \\ alter role replicator password :'it';`;
-  afterwards(() => typed('psql', leader, mend));
+  const fixCommand = String.raw`\getenv it PATRONI_REPLICATION_PASSWORD \\ alter role replicator password :'it';`;
+  undoAfterTest(() => runInClient('psql', leader, fixCommand));
   await sql(leader, `alter role replicator password 'by-hand'`);
   await sql(leader, 'select pg_terminate_backend(pid) from pg_stat_replication');
   const refused = /^it cannot stream: its leader refuses the password of replicator$/;
-  await typed('psql', leader, commandOf(await findingLike('patroni.stream', refused)));
-  await healthy(20_000);
+  await runInClient('psql', leader, fixCommandOf(await waitForFinding('patroni.stream', refused)));
+  await waitUntilHealthy(20_000);
 }, 90_000);
 
 test('an unused replication slot is reported long before its WAL is dropped, with a command that removes it permanently', async () => {
   const leader = (await status()).report.patroni?.leader ?? '';
-  const settings = (words: string) => inside(leader, `yes | patronictl edit-config ${words}`);
-  afterwards(() => settings('--set slots.cdc_orders=null'));
+  const settings = (args: string) => execInService(leader, `yes | patronictl edit-config ${args}`);
+  undoAfterTest(() => settings('--set slots.cdc_orders=null'));
   await settings('--set slots.cdc_orders.type=physical');
   const slots = `select count(*) from pg_replication_slots where slot_name = 'cdc_orders' and restart_lsn is not null`;
   await eventually(async () => ((await sql(leader, slots)) === '1' ? true : null), 10_000);
@@ -118,10 +131,10 @@ test('an unused replication slot is reported long before its WAL is dropped, wit
   }
   const text =
     /^it keeps 1\d\dM of WAL for the slot cdc_orders, from which nobody has read for .*; from 256M on it is dropped/;
-  const found = await findingLike('patroni.slots', text);
-  expect(await reasonLike(/\(leader\) keeps 1\d\dM of WAL for the slot cdc_orders, which nobody reads/)).toBe(
+  const found = await waitForFinding('patroni.slots', text);
+  expect(await waitForReason(/\(leader\) keeps 1\d\dM of WAL for the slot cdc_orders, which nobody reads/)).toBe(
     'degraded',
   );
-  await inside(leader, `yes | ${commandOf(found)}`);
-  await healthy(20_000);
+  await execInService(leader, `yes | ${fixCommandOf(found)}`);
+  await waitUntilHealthy(20_000);
 }, 90_000);

@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
-import { inside } from '../helpers/drill.ts';
+import { execInService } from '../helpers/drill.ts';
 import { ensureStack, status } from '../helpers/stack.ts';
-import { afterwards, findingLike, reasonLike, typed } from './advice.ts';
+import { runInClient, undoAfterTest, waitForFinding, waitForReason } from './advice.ts';
 
 // Checks the diagnosis of problems reported by users of such stacks. advice.long.ts also follows the advice.
 
@@ -9,16 +9,18 @@ beforeAll(ensureStack);
 
 test('a Redis master that refuses writes because of min-replicas-to-write is reported as down', async () => {
   const master = (await status()).report.redis?.master ?? '';
-  afterwards(() => typed('redis', master, 'config set min-replicas-to-write 0'));
-  await typed('redis', master, 'config set min-replicas-to-write 5');
-  expect(await reasonLike(new RegExp(`^${master} \\(master\\) refuses writes: fewer replicas keep up`))).toBe('down');
+  undoAfterTest(() => runInClient('redis', master, 'config set min-replicas-to-write 0'));
+  await runInClient('redis', master, 'config set min-replicas-to-write 5');
+  expect(await waitForReason(new RegExp(`^${master} \\(master\\) refuses writes: fewer replicas keep up`))).toBe(
+    'down',
+  );
 }, 90_000);
 
 test('a Redis replica whose password the master rejects is diagnosed from its log', async () => {
   const { redis } = (await status()).report;
   const replica = redis?.members.find(({ name }) => name !== redis.master)?.name ?? '';
-  const back = `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli config set masterauth "$REDIS_PASSWORD"`;
-  afterwards(() => inside(replica, back));
-  await typed('redis', replica, 'config set masterauth by-hand\nclient kill type master');
-  await findingLike('redis.link', /^it has no link to its master: its master refuses the password that it has/);
+  const restoreCommand = `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli config set masterauth "$REDIS_PASSWORD"`;
+  undoAfterTest(() => execInService(replica, restoreCommand));
+  await runInClient('redis', replica, 'config set masterauth by-hand\nclient kill type master');
+  await waitForFinding('redis.link', /^it has no link to its master: its master refuses the password that it has/);
 }, 90_000);

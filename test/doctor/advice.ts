@@ -1,34 +1,34 @@
 import { onTestFinished } from 'vitest';
 import type { Diagnosis, Finding } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
-import { inside } from '../helpers/drill.ts';
-import { eventually, healthy, ours, status } from '../helpers/stack.ts';
+import { execInService } from '../helpers/drill.ts';
+import { eventually, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
 
-const toldWithinMs = 15_000;
+const reportTimeoutMs = 15_000;
 
 /** Waits until `status` reports a matching reason, and resolves with its level. */
-export const reasonLike = (text: RegExp): Promise<string> =>
+export const waitForReason = (text: RegExp): Promise<string> =>
   eventually(async () => {
     const { reasons } = (await status()).report.verdict;
     const reason = reasons.find((one) => text.test(one.text));
     if (reason === undefined) throw new Error(`told is: ${reasons.map((one) => one.text).join('; ') || 'ok'}`);
     return reason.level;
-  }, toldWithinMs);
+  }, reportTimeoutMs);
 
 /** Waits until the doctor reports a matching finding for this check. */
-export const findingLike = (check: string, text: RegExp): Promise<Finding> =>
+export const waitForFinding = (check: string, text: RegExp): Promise<Finding> =>
   eventually(async () => {
-    const { stdout } = await runCli(['doctor', '--json', ...ours]);
+    const { stdout } = await runCli(['doctor', '--json', ...projectArgs]);
     const { findings, unread } = JSON.parse(stdout) as Diagnosis;
     const found = findings.find((one) => one.check === check && text.test(one.text));
     if (found !== undefined) return found;
     throw new Error(
       `found is: ${findings.map((one) => one.text).join('; ') || 'nothing'}; unread: ${unread.join('; ')}`,
     );
-  }, toldWithinMs);
+  }, reportTimeoutMs);
 
 /** Returns the command on the last line of a finding's suggested fix. */
-export const commandOf = ({ mend }: Finding): string => mend.split('\n').at(-1) ?? '';
+export const fixCommandOf = ({ mend }: Finding): string => mend.split('\n').at(-1) ?? '';
 
 const clients = {
   psql: 'PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -h 127.0.0.1 -U postgres -v ON_ERROR_STOP=1 -At',
@@ -36,12 +36,12 @@ const clients = {
 } as const;
 
 /** Sends input to the database client that the `E` key opens on a member. */
-export const typed = (client: keyof typeof clients, service: string, line: string): Promise<string> =>
-  inside(service, `${clients[client]} <<'END'\n${line}\nEND`);
+export const runInClient = (client: keyof typeof clients, service: string, line: string): Promise<string> =>
+  execInService(service, `${clients[client]} <<'END'\n${line}\nEND`);
 
 /** Runs `undo` after the test, whatever its outcome, and then waits for a healthy stack. */
-export const afterwards = (undo: () => Promise<unknown>): void =>
+export const undoAfterTest = (undo: () => Promise<unknown>): void =>
   onTestFinished(async () => {
     await undo();
-    await healthy(60_000);
+    await waitUntilHealthy(60_000);
   }, 90_000);

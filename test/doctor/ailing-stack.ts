@@ -84,14 +84,14 @@ const services = (folder: string): Readonly<Record<string, Service>> => ({
 });
 
 /** Starts the stack after removing any leftovers of an interrupted run. Returns a function that removes it again. */
-export async function ailingStack(): Promise<() => Promise<void>> {
-  await takeAway();
+export async function startMisconfiguredStack(): Promise<() => Promise<void>> {
+  await removeStack();
   const folder = await mkdtemp(join(tmpdir(), 'paws-ailing-'));
   await chmod(folder, 0o755);
   await writeFile(join(folder, 'sentinel.conf'), monitoring(''));
   await chmod(join(folder, 'sentinel.conf'), 0o666); // the container's user tries to rewrite it
-  const away = async () => {
-    await takeAway();
+  const cleanUp = async () => {
+    await removeStack();
     await rm(folder, { recursive: true, force: true });
   };
   try {
@@ -107,10 +107,10 @@ export async function ailingStack(): Promise<() => Promise<void>> {
       ),
     );
   } catch (error) {
-    await away();
+    await cleanUp();
     throw error;
   }
-  return away;
+  return cleanUp;
 }
 
 async function run([name, { image, system = 'redis', command, env, more }]: readonly [string, Service]): Promise<void> {
@@ -131,7 +131,7 @@ async function run([name, { image, system = 'redis', command, env, more }]: read
   await container.start();
 }
 
-async function takeAway(): Promise<void> {
+async function removeStack(): Promise<void> {
   const filters = { label: [`com.docker.compose.project=${project}`] };
   const found = await docker.listContainers({ all: true, filters });
   await Promise.all(found.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
@@ -150,15 +150,15 @@ async function inside(name: string, argv: readonly string[]): Promise<string> {
   const container = docker.getContainer(`${project}-${name}-1`);
   const process = await container.exec({ Cmd: [...argv], AttachStdout: true, AttachStderr: true, Tty: true });
   const stream = await process.start({ Tty: true });
-  let said = '';
-  for await (const chunk of stream) said += String(chunk);
-  return said;
+  let output = '';
+  for await (const chunk of stream) output += String(chunk);
+  return output;
 }
 
-const ctl = (...words: readonly string[]) => inside('etcd2', ['etcdctl', ...words]);
+const ctl = (...args: readonly string[]) => inside('etcd2', ['etcdctl', ...args]);
 
 /** Fills the database of etcd2 and etcd3, moves leadership back and forth, and adds a learner that never starts. */
-export async function ailEtcd(): Promise<void> {
+export async function injectEtcdProblems(): Promise<void> {
   const leaderId = async () => /"leader":(\d+)/.exec(await ctl('endpoint', 'status', '--write-out=json'))?.[1];
   await eventually(async () => ((await leaderId()) ?? '0') !== '0' || null, 10_000);
   const ids = [...(await ctl('member', 'list')).matchAll(/^(\w+), started, (\w+)/gm)].map(([, id, name]) => ({

@@ -1,9 +1,9 @@
 import { haproxyMember, pgbouncerMember } from '../helpers/proxies.ts';
-import { type Case, one } from './ailments.ts';
+import { type DoctorCase, doctorCase } from './ailments.ts';
 
 /** Doctor test cases for proxies, which the recorded stack does not include. */
-export const proxyCases: readonly Case[] = [
-  one(
+export const proxyCases: readonly DoctorCase[] = [
+  doctorCase(
     'haproxy.slow-check',
     'every ten seconds',
     ['warning', 'haproxy', /^primary takes 30 s to send writes to a new leader; Patroni elects one within 20 s$/],
@@ -11,7 +11,7 @@ export const proxyCases: readonly Case[] = [
       Object.assign(facts.seen?.snapshot ?? {}, { haproxy: [haproxyMember('patroni1', { inAfterMs: 30_000 })] });
     },
   ),
-  one(
+  doctorCase(
     'pgbouncer.pool-size',
     'a pool larger than the database',
     [
@@ -23,7 +23,7 @@ export const proxyCases: readonly Case[] = [
       Object.assign(facts.seen?.snapshot ?? {}, { pgbouncer: [pgbouncerMember({ poolSize: 80 })] });
     },
   ),
-  one(
+  doctorCase(
     'pgbouncer.slow-reconnect',
     'the default connect timeout',
     ['warning', 'pgbouncer', /^server_connect_timeout is 15 s: /],

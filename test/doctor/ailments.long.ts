@@ -3,12 +3,12 @@ import { connectEngine } from '../../source/engine/connect.ts';
 import type { Access } from '../../source/engine/types.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
-import { changePatroni, patroniWays } from '../../source/systems/patroni/actions/rest.ts';
-import type { Command } from '../../source/systems/redis/ask/client.ts';
+import { changePatroni, patroniConnections } from '../../source/systems/patroni/actions/rest.ts';
+import type { RedisCommand } from '../../source/systems/redis/ask/client.ts';
 import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureStack, eventually } from '../helpers/stack.ts';
-import { ailEtcd, project as ailing, ailingStack } from './ailing-stack.ts';
+import { project as ailing, injectEtcdProblems, startMisconfiguredStack } from './ailing-stack.ts';
 
 const project = process.env.PAWS_TEST_PROJECT ?? 'paws';
 let access: readonly Access[];
@@ -20,25 +20,29 @@ beforeAll(async () => {
   engine.close();
 });
 
-const way = (name: string): Access => {
+const accessOf = (name: string): Access => {
   const found = access.find(({ member }) => member.name === name);
   if (found === undefined) throw new Error(`${name} is not there`);
   return found;
 };
 
-async function ask(name: string, ...commands: readonly Command[]): Promise<void> {
-  const session = openRedisSession(way(name), 2_000);
+async function sendCommands(name: string, ...commands: readonly RedisCommand[]): Promise<void> {
+  const session = openRedisSession(accessOf(name), 2_000);
   await session.ask(...commands).finally(() => session.close());
 }
 
 /** Changes a setting of a Redis server or Sentinel and restores it after the test. */
-async function setting(name: string, commands: readonly Command[], back: readonly Command[]): Promise<void> {
-  onTestFinished(() => ask(name, ...back), 10_000);
-  await ask(name, ...commands);
+async function changeSetting(
+  name: string,
+  commands: readonly RedisCommand[],
+  restoreCommands: readonly RedisCommand[],
+): Promise<void> {
+  onTestFinished(() => sendCommands(name, ...restoreCommands), 10_000);
+  await sendCommands(name, ...commands);
 }
 
 const patch = (body: object) =>
-  changePatroni(patroniWays(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
+  changePatroni(patroniConnections(access)[0], { method: 'PATCH', path: '/config', body }, 5_000);
 
 async function examine(of: string): Promise<{ diagnosis: Diagnosis; found: (id: string) => string[]; ms: number }> {
   const { stdout, stderr, ms } = await runCli(['doctor', '--json', '--project', of]);
@@ -50,7 +54,7 @@ async function examine(of: string): Promise<{ diagnosis: Diagnosis; found: (id: 
 }
 
 /** Reruns the doctor until all these checks have findings, because the members' state converges gradually. */
-const findsAll = (of: string, checks: readonly string[]) =>
+const waitForAllFindings = (of: string, checks: readonly string[]) =>
   eventually(async () => {
     const examined = await examine(of);
     const missing = checks.filter((id) => examined.found(id).length === 0);
@@ -59,7 +63,7 @@ const findsAll = (of: string, checks: readonly string[]) =>
   }, 30_000);
 
 /** Reruns the doctor until the finding appears, because settings take one Patroni loop to reach PostgreSQL. */
-const finds = (id: string, text: RegExp) =>
+const waitForFindingText = (id: string, text: RegExp) =>
   eventually(async () => {
     const { found, diagnosis } = await examine(project);
     if (found(id).some((one) => text.test(one))) return diagnosis;
@@ -90,11 +94,11 @@ test('bad Patroni settings on a running cluster are found, and the findings disa
     postgresql: { use_pg_rewind: false, parameters: { max_connections: connections + 1, synchronous_commit: 'off' } },
   });
   const waits = new RegExp(`it waits for a restart: max_connections ${connections} → ${connections + 1}$`);
-  await finds('patroni.pending-restart', waits);
-  await findsAll(project, ['patroni.ttl-rule', 'patroni.rewind', 'patroni.synchronous-commit']);
+  await waitForFindingText('patroni.pending-restart', waits);
+  await waitForAllFindings(project, ['patroni.ttl-rule', 'patroni.rewind', 'patroni.synchronous-commit']);
 
   await patch({ pause: true, synchronous_mode: false });
-  const second = await finds('patroni.async', /may lose 1\.0M of WAL \(maximum_lag_on_failover\)/);
+  const second = await waitForFindingText('patroni.async', /may lose 1\.0M of WAL \(maximum_lag_on_failover\)/);
   expect(second.findings.map(({ check }) => check)).toContain('patroni.paused');
 
   await patch({ ...unset, postgresql });
@@ -113,9 +117,9 @@ test('bad Redis and Sentinel settings on a running cluster are found', async () 
     return redis.master === null ? null : redis;
   }, 10_000);
   const [replica = '', other = ''] = masters.members.map(({ name }) => name).filter((name) => name !== masters.master);
-  const { password } = way(replica).credentials;
+  const { password } = accessOf(replica).credentials;
   const master = masters.masterName;
-  await setting(
+  await changeSetting(
     replica,
     [
       ['config', 'set', 'masterauth', ''],
@@ -130,14 +134,18 @@ test('bad Redis and Sentinel settings on a running cluster are found', async () 
       ['config', 'set', 'replica-priority', '100'],
     ],
   );
-  await setting(other, [['config', 'set', 'replica-priority', '0']], [['config', 'set', 'replica-priority', '100']]);
-  await setting(
+  await changeSetting(
+    other,
+    [['config', 'set', 'replica-priority', '0']],
+    [['config', 'set', 'replica-priority', '100']],
+  );
+  await changeSetting(
     'sentinel2',
     [['sentinel', 'set', master, 'quorum', '5', 'down-after-milliseconds', '70000']],
     [['sentinel', 'set', master, 'quorum', '2', 'down-after-milliseconds', '2000']],
   );
 
-  const told = async () => {
+  const currentFindings = async () => {
     const { found } = await examine(project);
     return {
       redis: ['masterauth', 'replica-writable', 'eviction'].flatMap((id) => found(`redis.${id}`)),
@@ -155,19 +163,19 @@ test('bad Redis and Sentinel settings on a running cluster are found', async () 
     quorum: [expect.stringContaining(`quorum 5 for ${master} on sentinel2, of 3 voters`)],
     others: [1, 2, 2],
   };
-  await eventually(async () => expect(await told()).toEqual(wanted), 30_000);
+  await eventually(async () => expect(await currentFindings()).toEqual(wanted), 30_000);
 });
 
 test('problems too destructive for the main stack are found on a separate misconfigured stack', async () => {
-  onTestFinished(await ailingStack(), 30_000);
-  await ailEtcd();
-  await findsAll(ailing, [
+  onTestFinished(await startMisconfiguredStack(), 30_000);
+  await injectEtcdProblems();
+  await waitForAllFindings(ailing, [
     ...['etcd.clusters', 'etcd.even-voters', 'etcd.learner', 'etcd.space', 'etcd.term-churn'],
     ...['patroni.patronictl', 'redis.masterauth', 'redis.persistence', 'redis.requirepass'],
     ...['sentinel.auth-pass', 'sentinel.config-file-mount', 'sentinel.config-lost', 'sentinel.even-voters'],
     ...['sentinel.few', 'sentinel.quorum', 'sentinel.timings', 'containers.restart-loop'],
   ]);
-  const told = async () => {
+  const currentFindings = async () => {
     const { found, diagnosis } = await examine(ailing);
     expect(JSON.stringify(diagnosis)).not.toContain('ailing-secret');
     return ['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found);
@@ -181,5 +189,5 @@ test('problems too destructive for the main stack are found on a separate miscon
     ]),
     ['patroni1: patronictl does not start: the Python module cdiff is missing'],
   ];
-  await eventually(async () => expect(await told()).toEqual(wanted), 30_000);
+  await eventually(async () => expect(await currentFindings()).toEqual(wanted), 30_000);
 });

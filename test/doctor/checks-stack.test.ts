@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { stackChecks } from '../../source/doctor/checks-stack.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
-import { lateReplica, cases as recorded } from './ailments.ts';
+import { cases as recorded, recoveredSlowReplica } from './ailments.ts';
 import { proxyCases } from './ailments-proxies.ts';
-import { claimOf, healthyFacts, of } from './healthy.ts';
+import { healthyFacts, recordedMember, recordedStatusOf } from './healthy.ts';
 
 const cases = [...recorded, ...proxyCases];
 
@@ -16,12 +16,12 @@ test.each(['full', 'minimal'] as const)('the healthy stack has no findings: %s',
 
 test.each(cases)('$id: $when', ({ id, facts, found }) => {
   const check = stackChecks.find((one) => one.id === id);
-  const ailments = check?.find(facts) ?? [];
-  expect(ailments.map(({ level, subject }) => ({ level, subject }))).toEqual(
+  const problems = check?.find(facts) ?? [];
+  expect(problems.map(({ level, subject }) => ({ level, subject }))).toEqual(
     found.map(({ level, subject }) => ({ level, subject })),
   );
-  for (const [index, { text }] of found.entries()) expect(ailments[index]?.text).toMatch(text);
-  for (const { how } of ailments) expect(how).not.toBe('');
+  for (const [index, { text }] of found.entries()) expect(problems[index]?.text).toMatch(text);
+  for (const { how } of problems) expect(how).not.toBe('');
 });
 
 test('a running replica that cannot replicate gets only a replication finding, not a restart loop finding', () => {
@@ -31,7 +31,7 @@ test('a running replica that cannot replicate gets only a replication finding, n
 });
 
 test('errors that an unresponsive replica logged before its link recovered are not reported', () => {
-  expect(findings(lateReplica)).toEqual([]);
+  expect(findings(recoveredSlowReplica)).toEqual([]);
 });
 
 test('every check has a test case and a unique ID', () => {
@@ -78,7 +78,12 @@ test('standalone Redis servers may be configured differently and need no replica
   facts.sentinel = [];
   if (facts.seen) facts.seen.snapshot.sentinel = null;
   for (const { member, config } of facts.redis) {
-    Object.assign(claimOf(facts, 'redis', member), { role: 'master', masterAddress: null, link: null, replicas: [] });
+    Object.assign(recordedStatusOf(facts, 'redis', member), {
+      role: 'master',
+      masterAddress: null,
+      link: null,
+      replicas: [],
+    });
     Object.assign(config, { appendonly: 'no', save: '' });
   }
   for (const node of facts.redis)
@@ -91,7 +96,7 @@ test('without Sentinels, a missing masterauth is only a warning and replica prio
   facts.sentinel = [];
   if (facts.seen) facts.seen.snapshot.sentinel = null;
   for (const node of facts.redis) Object.assign(node.config, { 'replica-priority': '0' });
-  of(facts.redis, 'redis1').masterauthSet = false;
+  recordedMember(facts.redis, 'redis1').masterauthSet = false;
   const levels = stackChecks.flatMap((check) => check.find(facts as DoctorFacts).map(({ level }) => [check.id, level]));
   expect(levels).toEqual([['redis.masterauth', 'warning']]);
 });

@@ -1,8 +1,8 @@
 import { beforeAll, expect, test } from 'vitest';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
-import { containerOf, ensureStack, eventually, ours } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { containerOf, ensureStack, eventually, projectArgs } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -23,17 +23,17 @@ async function hasSlowDisk(service: string): Promise<boolean> {
 test('on a healthy stack the doctor reads everything, finds nothing, exits 0 within 3 s and prints no password', async () => {
   // Retry, because a member may time out on a busy machine.
   const { code, stdout, stderr, ms, diagnosis } = await eventually(async () => {
-    const ended = await runCli(['doctor', '--json', ...ours]);
-    const told = JSON.parse(ended.stdout) as Diagnosis;
-    if (told.unread.length > 0) throw new Error(`unread: ${told.unread.join()}`);
-    return { ...ended, diagnosis: told };
+    const ended = await runCli(['doctor', '--json', ...projectArgs]);
+    const parsed = JSON.parse(ended.stdout) as Diagnosis;
+    if (parsed.unread.length > 0) throw new Error(`unread: ${parsed.unread.join()}`);
+    return { ...ended, diagnosis: parsed };
   }, 30_000);
   const slow = (await Promise.all(['etcd1', 'etcd2', 'etcd3'].map(hasSlowDisk))).includes(true);
   expect(diagnosis).toMatchObject({ schema: 1, stack: 'paws', unread: [] });
   expect(diagnosis.findings.map(({ check }) => check)).toEqual(slow ? ['etcd.slow-disk'] : []);
   expect(diagnosis.checks).toBeGreaterThan(50);
   expect(code).toBe(slow ? 1 : 0);
-  within(ms, 3_000);
+  expectWithinMs(ms, 3_000);
   process.stdout.write(
     `doctor: ${diagnosis.checks} checks in ${diagnosis.tookMs} ms, ${Math.round(ms)} with its start\n`,
   );

@@ -8,7 +8,7 @@ import { readStaleRules, removeStaleRules } from '../../source/engine/stale-rule
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { docker, ensureStack } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -47,8 +47,8 @@ networks: { default: { ipam: { config: [{ subnet: ${subnet} }] } } }
 test('on a custom stack the doctor finds exposed ports, weak passwords, paused and failed containers, drift and stale NAT rules', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'paws-doctor-'));
   const file = join(folder, 'compose.yaml');
-  const compose = (...words: string[]) =>
-    run(['docker', 'compose', '--project-name', project, '--file', file, ...words], { timeoutMs: 30_000 });
+  const compose = (...args: string[]) =>
+    run(['docker', 'compose', '--project-name', project, '--file', file, ...args], { timeoutMs: 30_000 });
   const rule = `POSTROUTING -s ${subnet} ! -o br-0123456789ab -j MASQUERADE`;
   onTestFinished(async () => {
     await removeStaleRules(run, [rule]);
@@ -65,7 +65,7 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
 
   const { code, diagnosis, ms } = await examine(project);
   expect(code).toBe(1);
-  within(ms, 8_000); // each query to the paused member has to time out
+  expectWithinMs(ms, 8_000); // each query to the paused member has to time out
   const found = diagnosis.findings.map(({ check, subject, text }) => `${check}: ${subject ?? ''}: ${text}`);
   const database = `${project}-database-1`;
   expect(found).toEqual(

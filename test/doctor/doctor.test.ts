@@ -8,26 +8,31 @@ import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Diagnosis, Finding } from '../../source/systems/kit/check.ts';
 import {
-  containing,
   engineLost,
   having,
   healthySnapshot,
   type Modifier,
   silent,
   stopped,
+  withContainerFields,
 } from '../helpers/snapshots.ts';
-import { healthyMachine, machineAilments } from './machine-ailments.ts';
+import { healthyMachine, machineProblemCases } from './machine-ailments.ts';
 
-const examined = (facts: DoctorFacts): Diagnosis => diagnose(facts, checks, { at: 0, tookMs: 1_420 });
-const everything = machineAilments.flatMap(({ facts }) => examined(facts).findings);
-const ill: Diagnosis = { ...examined(healthyMachine), findings: everything, unread: ['the clock: nobody said'] };
+const diagnosisOf = (facts: DoctorFacts): Diagnosis => diagnose(facts, checks, { at: 0, tookMs: 1_420 });
+const allFindings = machineProblemCases.flatMap(({ facts }) => diagnosisOf(facts).findings);
+const unhealthyDiagnosis: Diagnosis = {
+  ...diagnosisOf(healthyMachine),
+  findings: allFindings,
+  unread: ['the clock: nobody said'],
+};
 const plain = { color: false, width: 80 };
 
 test('each finding is printed with its problem, evidence, reason, fix and source, within 80 columns', () => {
-  const text = doctorText(ill, plain);
-  for (const { subject, text: what, why, how } of everything) {
-    const told = text.replaceAll(/\n {9}/g, ' ');
-    for (const words of [`${subject === null ? '' : `${subject}: `}${what}`, why, how]) expect(told).toContain(words);
+  const text = doctorText(unhealthyDiagnosis, plain);
+  for (const { subject, text: what, why, how } of allFindings) {
+    const unwrapped = text.replaceAll(/\n {9}/g, ' ');
+    for (const fragment of [`${subject === null ? '' : `${subject}: `}${what}`, why, how])
+      expect(unwrapped).toContain(fragment);
   }
   // Commands are not wrapped.
   const wide = text.split('\n').filter((line) => width(line) > 80);
@@ -38,20 +43,20 @@ test('each finding is printed with its problem, evidence, reason, fix and source
 });
 
 test('a diagnosis without findings is printed as one line', () => {
-  const text = doctorText(examined(healthyMachine), plain);
+  const text = doctorText(diagnosisOf(healthyMachine), plain);
   expect(text).toMatch(/^\d\d checks, no finding, in 1\.4 s: the machine and the stack "paws"$/);
 });
 
 test('color adds no information to the text, and ASCII output is supported', () => {
-  const text = doctorText(ill, { ...plain, color: true });
+  const text = doctorText(unhealthyDiagnosis, { ...plain, color: true });
   expect(text).toContain('\x1b[31mbad\x1b[39m');
   expect(text).toContain('\x1b[33mwarning\x1b[39m');
-  expect(text.replaceAll(/\x1b\[\d+m/g, '')).toBe(doctorText(ill, plain));
-  expect(doctorText(ill, { ...plain, ascii: true })).toMatch(/^[\x20-\x7e\n]*$/);
+  expect(text.replaceAll(/\x1b\[\d+m/g, '')).toBe(doctorText(unhealthyDiagnosis, plain));
+  expect(doctorText(unhealthyDiagnosis, { ...plain, ascii: true })).toMatch(/^[\x20-\x7e\n]*$/);
 });
 
 test('without a stack only the machine is checked, and the summary mentions that', () => {
-  const diagnosis = examined({ ...healthyMachine, containers: [] });
+  const diagnosis = diagnosisOf({ ...healthyMachine, containers: [] });
   expect(diagnosis.checks).toBeLessThan(checks.length / 2);
   expect(doctorText(diagnosis, plain)).toMatch(
     /^\d+ checks, no finding, in 1\.4 s: the machine; there is no stack here$/,
@@ -60,36 +65,36 @@ test('without a stack only the machine is checked, and the summary mentions that
 
 test('concurrent requests share one examination, and listeners are notified of its start and end', async () => {
   const answer = Promise.withResolvers<Diagnosis>();
-  let asked = 0;
+  let calls = 0;
   const doctor = createDoctor(() => {
-    asked += 1;
+    calls += 1;
     return answer.promise;
   });
-  const heard: boolean[] = [];
-  const leave = doctor.latest.subscribe(() => heard.push(doctor.doing().looking));
+  const notifications: boolean[] = [];
+  const unsubscribe = doctor.latest.subscribe(() => notifications.push(doctor.doing().looking));
   const both = [doctor.examine(), doctor.examine()];
   expect(doctor.latest.get()).toBe(null);
-  answer.resolve(ill);
-  expect(await Promise.all(both)).toEqual([ill, ill]);
-  expect(asked).toBe(1);
-  expect(heard).toEqual([true, false]);
-  expect(doctor.latest.get()).toBe(ill);
-  leave();
+  answer.resolve(unhealthyDiagnosis);
+  expect(await Promise.all(both)).toEqual([unhealthyDiagnosis, unhealthyDiagnosis]);
+  expect(calls).toBe(1);
+  expect(notifications).toEqual([true, false]);
+  expect(doctor.latest.get()).toBe(unhealthyDiagnosis);
+  unsubscribe();
   await doctor.examine();
-  expect(asked).toBe(2);
-  expect(heard).toHaveLength(2);
+  expect(calls).toBe(2);
+  expect(notifications).toHaveLength(2);
 });
 
 test('a failed examination keeps the previous diagnosis and reports the error', async () => {
   let fails = false;
   const doctor = createDoctor(async () => {
     if (fails) throw new Error('the engine went away');
-    return ill;
+    return unhealthyDiagnosis;
   });
   await doctor.examine();
   fails = true;
   await expect(doctor.examine()).rejects.toThrow('the engine went away');
-  expect(doctor.latest.get()).toBe(ill);
+  expect(doctor.latest.get()).toBe(unhealthyDiagnosis);
   expect(doctor.doing()).toEqual({ looking: false, trouble: 'the engine went away' });
 });
 
@@ -104,13 +109,21 @@ test.each([
     [stopped('redis2')],
     'S on its row, or docker start paws-redis2-1',
   ],
-  ['a paused one goes on', [containing('etcd1', { state: 'paused' })], 'x on its row, or docker unpause paws-etcd1-1'],
+  [
+    'a paused one goes on',
+    [withContainerFields('etcd1', { state: 'paused' })],
+    'x on its row, or docker unpause paws-etcd1-1',
+  ],
   [
     'one that starts again and again has said why',
-    [containing('redis2', { state: 'restarting' })],
+    [withContainerFields('redis2', { state: 'restarting' })],
     'its logs say why it ends (l)',
   ],
-  ['one whose health check fails too', [containing('backend', { health: 'unhealthy' })], 'its logs say what fails (l)'],
+  [
+    'one whose health check fails too',
+    [withContainerFields('backend', { health: 'unhealthy' })],
+    'its logs say what fails (l)',
+  ],
   ['of one that is silent nobody knows without a closer look', [silent('redis2', 9_000)], null],
 ] as const)('a hint: %s', (_, changes, hint) => {
   expect(hints([], true, ...changes)[0]).toBe(hint);
@@ -118,10 +131,12 @@ test.each([
 });
 
 test('a hint prefers the doctor’s finding for the same member, matched by member or container name', () => {
-  const paused = everything.filter(({ check }) => check === 'containers.paused');
-  expect(hints(paused, true, containing('etcd1', { state: 'paused' }))[0]).toBe('docker unpause paws-etcd1-1 (D)');
+  const paused = allFindings.filter(({ check }) => check === 'containers.paused');
+  expect(hints(paused, true, withContainerFields('etcd1', { state: 'paused' }))[0]).toBe(
+    'docker unpause paws-etcd1-1 (D)',
+  );
   const member = paused.map((finding) => ({ ...finding, subject: 'etcd1', mend: 'Look there:\nthat one' }));
-  expect(hints(member, true, containing('etcd1', { state: 'paused' }))[0]).toBe('that one (D)');
+  expect(hints(member, true, withContainerFields('etcd1', { state: 'paused' }))[0]).toBe('that one (D)');
 });
 
 test('the hint for a missing container is paws-top up for the shipped stack, and docker compose up otherwise', () => {
@@ -129,13 +144,13 @@ test('the hint for a missing container is paws-top up for the shipped stack, and
     ...snapshot,
     containers: snapshot.containers.map((each) => ({ ...each, image: 'redis' })),
   });
-  const gone = containing('redis2', { state: 'missing' });
+  const gone = withContainerFields('redis2', { state: 'missing' });
   expect(hints([], true, gone)[0]).toBe('paws-top up makes it again');
   expect(hints([], true, gone, foreign)[0]).toBe('docker compose up --detach redis2 makes it again');
 });
 
 test('the hint suggests starting the engine if there is none, and otherwise starting a stack', () => {
-  const nothing: Modifier = (snapshot) => ({
+  const emptyStack: Modifier = (snapshot) => ({
     ...snapshot,
     containers: [],
     etcd: null,
@@ -143,6 +158,6 @@ test('the hint suggests starting the engine if there is none, and otherwise star
     redis: null,
     sentinel: null,
   });
-  expect(hints([], true, nothing)).toEqual(['paws-top up starts a stack']);
-  expect(hints([], true, nothing, engineLost())).toEqual(['start the engine; the doctor says how (D)']);
+  expect(hints([], true, emptyStack)).toEqual(['paws-top up starts a stack']);
+  expect(hints([], true, emptyStack, engineLost())).toEqual(['start the engine; the doctor says how (D)']);
 });

@@ -8,17 +8,17 @@ import { readDrift } from '../../source/doctor/facts-engine-images.ts';
 import { readMachineFacts } from '../../source/doctor/facts-machine.ts';
 import type { ComposeProject } from '../../source/engine/compose/compose.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
-import type { Run } from '../../source/engine/run.ts';
-import { staleAmong } from '../../source/engine/stale-rules.ts';
+import type { RunSubprocess } from '../../source/engine/run.ts';
+import { findStaleRules } from '../../source/engine/stale-rules.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 
-/** A fake `Run` that returns the given output for matching commands, and "not found" for all others. */
-const saying =
-  (outputs: Readonly<Record<string, string>>): Run =>
+/** A fake `RunSubprocess` that returns the given output for matching commands, and "not found" for all others. */
+const fakeRun =
+  (outputs: Readonly<Record<string, string>>): RunSubprocess =>
   async (argv) => {
-    const command = argv.filter((word) => !word.startsWith('--env') && !word.startsWith('/')).join(' ');
+    const command = argv.filter((arg) => !arg.startsWith('--env') && !arg.startsWith('/')).join(' ');
     const found = Object.entries(outputs).find(([key]) => command.includes(key));
     return found === undefined
       ? { exitCode: 127, stdout: '', stderr: `${argv[0]}: not found` }
@@ -39,7 +39,11 @@ services:
 networks: { default: { ipam: { config: [{ subnet: 172.30.0.0/16 }] } } }
 `);
 
-const made = (service: string, hash: string, more: Readonly<Record<string, string>> = {}): ContainerDetails =>
+const composeContainer = (
+  service: string,
+  hash: string,
+  more: Readonly<Record<string, string>> = {},
+): ContainerDetails =>
   containerWith({
     container: { name: `theirs-${service}-1`, service, project: 'theirs', image: 'redis' },
     labels: { 'com.docker.compose.config-hash': hash, 'com.docker.compose.version': '2.26.1', ...more },
@@ -62,9 +66,9 @@ async function engineOf(change: Partial<Engine> = {}): Promise<Engine> {
   return { ...(await fakeEngine([]).connect()), ...change };
 }
 
-const reading = async (change: Partial<Parameters<typeof readEngineFacts>[0]> = {}) => {
-  const all = change.all ?? [made('redis1', 'aaa'), made('redis2', 'bbb')];
-  const run = saying(outputs);
+const readFactsWith = async (change: Partial<Parameters<typeof readEngineFacts>[0]> = {}) => {
+  const all = change.all ?? [composeContainer('redis1', 'aaa'), composeContainer('redis2', 'bbb')];
+  const run = fakeRun(outputs);
   const engine = await engineOf();
   return readEngineFacts({ engine, run, cli: run, env: {}, profile: null, all, containers: all, project, ...change });
 };
@@ -74,7 +78,7 @@ test('for a remote engine, its info, networks and clock are read, but nothing ab
     skew: async () => ({ ms: -60_000.4, halfTripMs: 3 }),
     version: async () => 'Docker 26.1.5',
   });
-  const { engine: facts, unread } = await reading({ engine });
+  const { engine: facts, unread } = await readFactsWith({ engine });
   expect(unread).toEqual([]);
   expect(facts).toMatchObject({ version: 'Docker 26.1.5', compose: '2.26.1-4', cgroup: '2', drifted: [], routes: [] });
   expect(facts).toMatchObject({ dataFolder: '/var/lib/docker', diskFreeBytes: null, staleImages: [], portsHeld: [] });
@@ -84,14 +88,14 @@ test('for a remote engine, its info, networks and clock are read, but nothing ab
 
 test('the same facts are read from Podman’s info format', async () => {
   const podman = { host: { cgroupVersion: 'v2' }, store: { graphRoot: '/home/me/.local/share/containers/storage' } };
-  const run = saying({ ...outputs, 'info --format': JSON.stringify(podman) });
-  const { engine } = await reading({ run, cli: run });
+  const run = fakeRun({ ...outputs, 'info --format': JSON.stringify(podman) });
+  const { engine } = await readFactsWith({ run, cli: run });
   expect(engine).toMatchObject({ cgroup: '2', dataFolder: '/home/me/.local/share/containers/storage' });
 });
 
 test('each unreadable fact is reported on its own line, and the other facts are still read', async () => {
   const engine = await engineOf({ skew: () => Promise.reject(new Error('no clock')) });
-  const { engine: facts, unread } = await reading({ engine, cli: saying({}) });
+  const { engine: facts, unread } = await readFactsWith({ engine, cli: fakeRun({}) });
   expect(unread.toSorted()).toEqual([
     'networks of the engine: network: not found',
     'the engine’s clock: no clock',
@@ -101,8 +105,8 @@ test('each unreadable fact is reported on its own line, and the other facts are 
 });
 
 test('the partial output of a command that timed out is ignored', async () => {
-  const late: Run = async () => ({ exitCode: 124, stdout: '{"ID":"5NAY","Name":"myhost"', stderr: '' });
-  const { engine: facts, unread } = await reading({ run: late, cli: late });
+  const timingOut: RunSubprocess = async () => ({ exitCode: 124, stdout: '{"ID":"5NAY","Name":"myhost"', stderr: '' });
+  const { engine: facts, unread } = await readFactsWith({ run: timingOut, cli: timingOut });
   const why = 'no answer within 5 s';
   expect(unread.toSorted()).toEqual([
     `Compose: ${why}`,
@@ -121,15 +125,15 @@ const dryRun = ` DRY-RUN MODE -  Container theirs-redis2-1  Running
 `;
 
 test('a container that Compose would recreate has drifted, but one that is not in the file has not', async () => {
-  const all = [made('redis1', 'zzz'), made('redis2', 'bbb'), made('stray', 'ccc')];
-  const run = saying({ ...outputs, '--dry-run create': dryRun });
-  const { engine } = await reading({ all, containers: all, run });
+  const all = [composeContainer('redis1', 'zzz'), composeContainer('redis2', 'bbb'), composeContainer('stray', 'ccc')];
+  const run = fakeRun({ ...outputs, '--dry-run create': dryRun });
+  const { engine } = await readFactsWith({ all, containers: all, run });
   expect(engine.drifted).toEqual([{ container: 'theirs-redis1-1', service: 'redis1' }]);
 });
 
 test('drift is not checked if another Compose version created the containers, because the hashes differ', async () => {
-  const all = [made('redis1', 'zzz', { 'com.docker.compose.version': '2.20.2' })];
-  const { engine, unread } = await reading({ all, containers: all });
+  const all = [composeContainer('redis1', 'zzz', { 'com.docker.compose.version': '2.20.2' })];
+  const { engine, unread } = await readFactsWith({ all, containers: all });
   expect(engine.drifted).toEqual([]);
   expect(unread).toEqual([
     'whether the containers are what the compose file says: Compose 2.20.2 made them and this is 2.26.1-4',
@@ -140,16 +144,22 @@ test('drift of the shipped stack is not checked without its original passwords',
   const own = { ...project, own: true, file: { ...project.file, requiredVariables: ['PAWS_REDIS_PASSWORD'] } };
   const compose = { command: ['docker', 'compose'], version: '2.26.1' };
   const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-no-secrets-')) };
-  const drift = readDrift({ run: saying(outputs), env, compose, project: own, containers: [made('redis1', 'zzz')] });
+  const drift = readDrift({
+    run: fakeRun(outputs),
+    env,
+    compose,
+    project: own,
+    containers: [composeContainer('redis1', 'zzz')],
+  });
   await expect(drift).rejects.toThrow('the passwords they were made with are not on this machine');
 });
 
 test('an image that was replaced after its container was created is stale', async () => {
-  const all = [made('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:old' })];
-  const { engine } = await reading({ all, containers: all });
+  const all = [composeContainer('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:old' })];
+  const { engine } = await readFactsWith({ all, containers: all });
   expect(engine.staleImages).toEqual([{ image: 'redis', why: 'it was replaced since theirs-redis1-1 was made of it' }]);
-  const same = [made('redis1', 'aaa', { 'com.docker.compose.image': 'new' })];
-  expect((await reading({ all: same, containers: same })).engine.staleImages).toEqual([]);
+  const same = [composeContainer('redis1', 'aaa', { 'com.docker.compose.image': 'new' })];
+  expect((await readFactsWith({ all: same, containers: same })).engine.staleImages).toEqual([]);
 });
 
 test.each([
@@ -157,14 +167,14 @@ test.each([
   ['a new index with the same manifest', 'sha256:old', 'sha256:amd64', 0],
   ['a new manifest', 'sha256:old', 'sha256:rebuilt', 1],
 ])('staleness with the containerd store and a manifest digest as the label: %s', async (_, Image, digest, stale) => {
-  const all = [made('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:amd64' })];
+  const all = [composeContainer('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:amd64' })];
   const ImageManifestDescriptor = { digest: 'sha256:amd64', platform: { os: 'linux', architecture: 'amd64' } };
-  const cli = saying({
+  const cli = fakeRun({
     'container inspect c0ffee': JSON.stringify([{ Id: 'c0ffee', Image, ImageManifestDescriptor }]),
     'image inspect --platform linux/amd64 redis': JSON.stringify([{ Descriptor: { digest } }]),
     ...outputs,
   });
-  expect((await reading({ all, containers: all, cli })).engine.staleImages).toHaveLength(stale);
+  expect((await readFactsWith({ all, containers: all, cli })).engine.staleImages).toHaveLength(stale);
 });
 
 test('a stopped service’s port is reported if another container or a local process holds it', async () => {
@@ -183,9 +193,14 @@ services:
     container: { name: 'other-1' },
     ports: [{ port: 80, hostIp: '0.0.0.0', hostPort: 2 }],
   });
-  const running = made('redis3', 'ccc');
+  const running = composeContainer('redis3', 'ccc');
   const engine = await engineOf({ local: true });
-  const { engine: facts } = await reading({ engine, project: ours, all: [other, running], containers: [running] });
+  const { engine: facts } = await readFactsWith({
+    engine,
+    project: ours,
+    all: [other, running],
+    containers: [running],
+  });
   expect(facts.portsHeld).toEqual([
     { port, service: 'redis1', by: expect.stringContaining(`(pid ${process.pid})`) },
     { port: 2, service: 'redis2', by: 'container other-1' },
@@ -194,11 +209,11 @@ services:
 
 test('a restarting container’s own port is not reported as a conflict', async () => {
   const ours = projectOf("services: { redis1: { ports: ['127.0.0.1:2:6379'] } }");
-  const loop = made('redis1', 'aaa');
+  const loop = composeContainer('redis1', 'aaa');
   const ports = [{ port: 6379, hostIp: '127.0.0.1', hostPort: 2 }];
   const between = { ...loop, ports, pid: null, container: { ...loop.container, state: 'restarting' as const } };
   const engine = await engineOf({ local: true });
-  const { engine: facts } = await reading({ engine, project: ours, all: [between], containers: [between] });
+  const { engine: facts } = await readFactsWith({ engine, project: ours, all: [between], containers: [between] });
   expect(facts.portsHeld).toEqual([]);
 });
 
@@ -214,7 +229,7 @@ test('only Docker-style NAT rules for the stack’s subnet and a removed bridge 
     '-A POSTROUTING -s 172.28.0.0/16 ! -o eth7 -j MASQUERADE',
     '-A POSTROUTING -s 172.28.0.0/16 -o br-bbbbbbbbbbbb -j MASQUERADE',
   ].join('\n');
-  expect(staleAmong(saved, ['172.28.0.0/16'], root)).toEqual([
+  expect(findStaleRules(saved, ['172.28.0.0/16'], root)).toEqual([
     'POSTROUTING -s 172.28.0.0/16 ! -o br-bbbbbbbbbbbb -j MASQUERADE',
   ]);
 });

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { readFacts } from '../../source/doctor/doctor-facts.ts';
+import { readDoctorFacts } from '../../source/doctor/doctor-facts.ts';
 import { toDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
 import { readLastLines } from '../../source/systems/kit/facts-lines.ts';
-import { createUnread } from '../../source/systems/kit/facts-unread.ts';
+import { createReadFailures } from '../../source/systems/kit/facts-unread.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 
@@ -45,16 +45,16 @@ const container = (name: string, State: object, RestartCount = 0, Env: string[] 
   toDetails({ Id: name, Name: `/${name}`, RestartCount, State, Config: { Env } });
 const at = (agoMs: number) => new Date(now - agoMs).toISOString();
 
-async function linesOf(said: string, ...details: readonly ContainerDetails[]) {
+async function linesOf(logText: string, ...details: readonly ContainerDetails[]) {
   const frame = Buffer.alloc(8);
   frame.writeUInt8(1, 0);
-  frame.writeUInt32BE(Buffer.byteLength(said), 4);
+  frame.writeUInt32BE(Buffer.byteLength(logText), 4);
   const logs = async () => ({
-    stream: Readable.from([Buffer.concat([frame, Buffer.from(said)])]),
+    stream: Readable.from([Buffer.concat([frame, Buffer.from(logText)])]),
     framed: true,
     stampsParts: false,
   });
-  const unread = createUnread();
+  const unread = createReadFailures();
   const engine = await fakeEngine(details, noControl, logs).connect();
   return readLastLines(engine, details, now, unread);
 }
@@ -74,7 +74,7 @@ test('last log lines are read for containers in a restart loop and for those tha
 });
 
 test('last log lines have secrets redacted and escape sequences removed', async () => {
-  const said = [
+  const logText = [
     'connecting as postgres with correct-horse',
     '\x1b[31m\'requirepass "battery"\'\x1b[0m',
     'FATAL postgres://paws:staple@172.28.2.1:5432/paws',
@@ -83,7 +83,7 @@ test('last log lines have secrets redacted and escape sequences removed', async 
     ">>> 'user default on ~* >sesame +@all'",
   ].join('\n');
   const env = ['PATRONI_SUPERUSER_PASSWORD=correct-horse', 'PATRONI_SCOPE=paws'];
-  const { loop } = await linesOf(said, container('loop', { Status: 'restarting' }, 4, env));
+  const { loop } = await linesOf(logText, container('loop', { Status: 'restarting' }, 4, env));
   expect(loop).toEqual([
     'connecting as postgres with ***',
     "'requirepass ***",
@@ -97,7 +97,7 @@ test('last log lines have secrets redacted and escape sequences removed', async 
 test('an engine that stops responding is treated as missing, and the machine facts are still read', async () => {
   const engine = await fakeEngine([]).connect();
   const list = () => Promise.reject(new StackError('timeout', 'the engine has not answered within 5 s'));
-  const facts = await readFacts({
+  const facts = await readDoctorFacts({
     host: null,
     env: process.env,
     project: null,
@@ -110,7 +110,7 @@ test('an engine that stops responding is treated as missing, and the machine fac
 });
 
 test('each unreadable fact is reported once, with the reason', async () => {
-  const unread = createUnread(50);
+  const unread = createReadFailures(50);
   const refused = () => Promise.reject(new StackError('refused', 'etcd1 refuses connections'));
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();

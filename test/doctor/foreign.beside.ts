@@ -13,8 +13,8 @@ import { docker, ensureImages, eventually } from '../helpers/stack.ts';
 const project = 'foreign';
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-foreign-'));
 const run = createRun(withSystemPath(process.env));
-const compose = async (...words: string[]): Promise<void> => {
-  const argv = ['docker', 'compose', '--project-name', project, ...words];
+const compose = async (...args: string[]): Promise<void> => {
+  const argv = ['docker', 'compose', '--project-name', project, ...args];
   const { exitCode, stderr } = await run(argv, { cwd: folder, timeoutMs: 60_000 });
   if (exitCode !== 0) throw new Error(stderr);
 };
@@ -49,8 +49,8 @@ test('the doctor explains a restart loop, reports no false drift, and does not m
     const { stdout } = await runCli(['doctor', '--json', '--project', project]);
     const diagnosis = JSON.parse(stdout) as Diagnosis;
     // A busy engine may have left some facts unread.
-    const isWhole = diagnosis.unread.every((what) => what.startsWith('The settings of'));
-    return isWhole && diagnosis.findings.some(({ check }) => check === 'containers.restart-loop') ? diagnosis : null;
+    const isComplete = diagnosis.unread.every((what) => what.startsWith('The settings of'));
+    return isComplete && diagnosis.findings.some(({ check }) => check === 'containers.restart-loop') ? diagnosis : null;
   }, 100_000);
   expect(findings.map(({ check, subject, text, how }) => [check, subject, text, how])).toEqual([
     [
@@ -77,12 +77,12 @@ test('connecting and disconnecting a second network produces only info events', 
   await network.connect({ Container });
   await network.disconnect({ Container });
   const { stdout } = await runCli(['events', '--since', '2m', '--json', '--project', project]);
-  const told = stdout
+  const events = stdout
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line) as { level: string; text: string });
-  const places = told.filter(({ text }) => text.includes('network'));
-  expect(places.map(({ level, text }) => `${level}: ${text}`)).toEqual([
+  const networkEvents = events.filter(({ text }) => text.includes('network'));
+  expect(networkEvents.map(({ level, text }) => `${level}: ${text}`)).toEqual([
     `info: cache on network ${name}`,
     `info: cache off network ${name}`,
   ]);

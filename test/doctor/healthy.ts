@@ -20,21 +20,25 @@ export function healthyFacts(profile: 'full' | 'minimal' = 'full'): Draft<Doctor
 }
 
 /** Returns the facts of the healthy full stack with `change` applied. */
-export function altered(change: (facts: Draft<DoctorFacts>) => void): DoctorFacts {
+export function alteredFacts(change: (facts: Draft<DoctorFacts>) => void): DoctorFacts {
   const facts = healthyFacts();
   change(facts);
   return facts as DoctorFacts;
 }
 
 /** Finds a member by name so that a test can modify it. Throws if it does not exist. */
-export function of<T extends { readonly member: string }>(members: readonly T[], name: string): T {
+export function recordedMember<T extends { readonly member: string }>(members: readonly T[], name: string): T {
   const found = members.find(({ member }) => member === name);
   if (found === undefined) throw new Error(`${name} was not recorded`);
   return found;
 }
 
 /** Returns the status that a member reported in the recorded snapshot. */
-export function claimOf(facts: Draft<DoctorFacts>, system: 'etcd' | 'patroni' | 'redis' | 'sentinel', name: string) {
+export function recordedStatusOf(
+  facts: Draft<DoctorFacts>,
+  system: 'etcd' | 'patroni' | 'redis' | 'sentinel',
+  name: string,
+) {
   const rows = facts.seen?.snapshot[system] as { name: string; reading: { value: Record<string, unknown> } }[];
   const found = rows.find((row) => row.name === name);
   if (found === undefined) throw new Error(`${name} was not recorded`);

@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { nothingExamined } from '../../source/doctor/facts-stack.ts';
+import { emptyMemberFacts } from '../../source/doctor/facts-stack.ts';
 import type { DoctorFacts, EngineFacts, MachineFacts } from '../../source/doctor/facts-types.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { Ailment } from '../../source/systems/kit/check.ts';
+import type { CheckProblem } from '../../source/systems/kit/check.ts';
 import { fullStack } from '../engine/containers.ts';
-import { containing, having, healthySnapshot, now } from '../helpers/snapshots.ts';
+import { having, healthySnapshot, now, withContainerFields } from '../helpers/snapshots.ts';
 
 const compose = join(import.meta.dirname, '..', '..', 'compose', 'compose.yaml');
 const file = parseComposeFile(readFileSync(compose, 'utf8'), {});
@@ -45,7 +45,7 @@ const engine: EngineFacts = {
   outOfMemoryKills: {},
 };
 
-const seenOf = (snapshot: Snapshot): DoctorFacts['seen'] => ({ snapshot, report: report(snapshot) });
+const stateOf = (snapshot: Snapshot): DoctorFacts['seen'] => ({ snapshot, report: report(snapshot) });
 
 /** The fixture's containers, with a start time shortly before the snapshot. */
 const containers = fullStack().map(
@@ -54,12 +54,12 @@ const containers = fullStack().map(
 
 /** The machine and engine facts of a healthy stack. */
 export const healthyMachine: DoctorFacts = {
-  seen: seenOf(healthySnapshot()),
+  seen: stateOf(healthySnapshot()),
   machine,
   engine,
   containers,
   compose: { file },
-  ...nothingExamined,
+  ...emptyMemberFacts,
   lastLines: {},
   unread: [],
 };
@@ -72,9 +72,11 @@ const onEngine = (change: Partial<EngineFacts>): DoctorFacts => ({
   ...healthyMachine,
   engine: { ...engine, ...change },
 });
-const seeing = (...change: Parameters<typeof having> extends [Snapshot, ...infer M] ? M : never): DoctorFacts => ({
+const withSnapshotChanges = (
+  ...change: Parameters<typeof having> extends [Snapshot, ...infer M] ? M : never
+): DoctorFacts => ({
   ...healthyMachine,
-  seen: seenOf(having(healthySnapshot(), ...change)),
+  seen: stateOf(having(healthySnapshot(), ...change)),
 });
 
 /** Returns the healthy facts with one container's details changed. */
@@ -93,21 +95,21 @@ const inState = (service: string, container: Partial<ContainerDetails['container
 const withEnv = (env: Readonly<Record<string, string>>, argv?: readonly string[]): DoctorFacts =>
   withContainer('patroni1', (each) => ({ env: { ...each.env, ...env }, ...(argv === undefined ? {} : { argv }) }));
 
-type Told = Pick<Ailment, 'level' | 'subject'> & { readonly text: RegExp };
+type ExpectedFinding = Pick<CheckProblem, 'level' | 'subject'> & { readonly text: RegExp };
 
 /** A test case: facts that trigger a check, and the expected findings. */
-export type AilmentCase = {
+export type CheckProblemCase = {
   readonly check: string;
   readonly when: string;
   readonly facts: DoctorFacts;
-  readonly found: readonly Told[];
+  readonly found: readonly ExpectedFinding[];
 };
 
-const one = (
+const problemCase = (
   check: string,
   when: string,
   facts: DoctorFacts,
-  level: Told['level'],
+  level: ExpectedFinding['level'],
   subject: string | null,
   text: RegExp,
 ) => ({
@@ -120,8 +122,8 @@ const one = (
 const unlimited = containers.map((each) => ({ ...each, container: { ...each.container, memoryLimitBytes: null } }));
 
 /** At least one case for each machine and container check. */
-export const machineAilments: readonly AilmentCase[] = [
-  one(
+export const machineProblemCases: readonly CheckProblemCase[] = [
+  problemCase(
     'machine.engine',
     'no engine answers',
     { ...onMachine({}), engine: null, containers: [], noEngine: { said: 'nobody listens', advice: 'sudo dockerd' } },
@@ -129,7 +131,7 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /^nobody listens$/,
   ),
-  one(
+  problemCase(
     'machine.engine-version',
     'Docker is of 2019',
     onEngine({ version: 'Docker 19.03.15' }),
@@ -137,7 +139,7 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /Docker 19\.03\.15 is too old/,
   ),
-  one(
+  problemCase(
     'machine.engine-version',
     'Podman is of 2021',
     onEngine({ version: 'Podman 3.4.4' }),
@@ -145,8 +147,8 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /Podman 3\.4\.4/,
   ),
-  one('machine.compose', 'there is no Compose', onEngine({ compose: null }), 'warning', null, /no Compose v2/),
-  one(
+  problemCase('machine.compose', 'there is no Compose', onEngine({ compose: null }), 'warning', null, /no Compose v2/),
+  problemCase(
     'machine.memory',
     'almost nothing is left',
     onMachine({ availableBytes: 100 * 2 ** 20 }),
@@ -154,7 +156,7 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /^100M of 24G can be had$/,
   ),
-  one(
+  problemCase(
     'machine.memory',
     'what does not run yet would not fit',
     {
@@ -165,7 +167,7 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /^307M can be had and etcd2, etcd3, patroni1 and 9 more need about \d+M$/,
   ),
-  one(
+  problemCase(
     'machine.disk',
     'the disk is almost full',
     onEngine({ diskFreeBytes: 1.5 * GiB }),
@@ -173,7 +175,7 @@ export const machineAilments: readonly AilmentCase[] = [
     '/var/lib/docker',
     /^1\.5G are free of 252G$/,
   ),
-  one(
+  problemCase(
     'machine.disk',
     'a twentieth is left',
     onEngine({ diskFreeBytes: 10 * GiB }),
@@ -181,7 +183,7 @@ export const machineAilments: readonly AilmentCase[] = [
     '/var/lib/docker',
     /10G are free/,
   ),
-  one(
+  problemCase(
     'machine.disk',
     'the disk is full',
     onEngine({ diskFreeBytes: 2 ** 20 }),
@@ -189,7 +191,7 @@ export const machineAilments: readonly AilmentCase[] = [
     '/var/lib/docker',
     /1\.0M are free/,
   ),
-  one(
+  problemCase(
     'machine.inotify',
     'instances are few',
     onMachine({ inotifyInstances: 64 }),
@@ -197,7 +199,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'fs.inotify.max_user_instances',
     /^64, and 128/,
   ),
-  one(
+  problemCase(
     'machine.inotify',
     'watches are few',
     onMachine({ inotifyWatches: 1_024 }),
@@ -205,7 +207,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'fs.inotify.max_user_watches',
     /^1024, and 8192/,
   ),
-  one(
+  problemCase(
     'machine.unverified-connection',
     'a password goes to another machine',
     {
@@ -216,12 +218,12 @@ export const machineAilments: readonly AilmentCase[] = [
     'db',
     /PostgreSQL of db .* password/,
   ),
-  one(
+  problemCase(
     'machine.listed-member',
     'a member without a container refuses the connection',
     {
       ...healthyMachine,
-      seen: seenOf({
+      seen: stateOf({
         ...healthySnapshot(),
         redis: (healthySnapshot().redis ?? []).slice(0, 1).map((member) => ({
           ...member,
@@ -242,9 +244,16 @@ export const machineAilments: readonly AilmentCase[] = [
     'far',
     /cannot be queried/,
   ),
-  one('machine.clock', 'the engine lags', onEngine({ skewMs: -4_200 }), 'warning', null, /^it is 4 s behind$/),
-  one('machine.clock', 'the machine has slept', onEngine({ skewMs: -5_400_000 }), 'bad', null, /^it is 1h behind$/),
-  one(
+  problemCase('machine.clock', 'the engine lags', onEngine({ skewMs: -4_200 }), 'warning', null, /^it is 4 s behind$/),
+  problemCase(
+    'machine.clock',
+    'the machine has slept',
+    onEngine({ skewMs: -5_400_000 }),
+    'bad',
+    null,
+    /^it is 1h behind$/,
+  ),
+  problemCase(
     'machine.subnet',
     'another network has the addresses',
     onEngine({ networks: [...engine.networks, { name: 'other', project: 'other', subnets: ['172.28.3.0/24'] }] }),
@@ -252,7 +261,7 @@ export const machineAilments: readonly AilmentCase[] = [
     '172.28.0.0/16',
     /overlaps 172\.28\.3\.0\/24, the container network "other"/,
   ),
-  one(
+  problemCase(
     'machine.subnet',
     'a route of this machine goes there',
     onEngine({ routes: [{ device: 'tun0', cidr: '172.28.0.0/16' }] }),
@@ -260,7 +269,7 @@ export const machineAilments: readonly AilmentCase[] = [
     '172.28.0.0/16',
     /overlaps 172\.28\.0\.0\/16, this machine’s route over tun0/,
   ),
-  one(
+  problemCase(
     'machine.subnet',
     'a wider route does, which the stack’s own comes before',
     onEngine({ routes: [{ device: 'tun0', cidr: '172.16.0.0/12' }] }),
@@ -268,7 +277,7 @@ export const machineAilments: readonly AilmentCase[] = [
     '172.28.0.0/16',
     /overlaps 172\.16\.0\.0\/12, this machine’s route over tun0/,
   ),
-  one(
+  problemCase(
     'machine.ports',
     'another program has a port',
     onEngine({ portsHeld: [{ port: 6379, service: 'redis1', by: 'redis-server (pid 812)' }] }),
@@ -276,7 +285,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'redis1',
     /^port 6379 is held by redis-server \(pid 812\)$/,
   ),
-  one(
+  problemCase(
     'machine.address-rules',
     'a killed engine has left rules',
     onEngine({ staleRules: ['POSTROUTING -s 172.28.0.0/16 ! -o br-0123456789ab -j MASQUERADE'] }),
@@ -284,15 +293,19 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /^1 address rewriting rule of networks that are gone still applies here$/,
   ),
-  one(
+  problemCase(
     'machine.cgroup',
     'no figures can be had',
-    seeing(containing('redis1', { usage: { status: 'failed', value: null, at: null, tookMs: null, problem: null } })),
+    withSnapshotChanges(
+      withContainerFields('redis1', {
+        usage: { status: 'failed', value: null, at: null, tookMs: null, problem: null },
+      }),
+    ),
     'warning',
     null,
     /^no figures of paws-redis1-1 \(cgroup v1\)$/,
   ),
-  one(
+  problemCase(
     'containers.ended',
     'one was killed',
     inState('redis2', { state: 'exited', exitCode: 137 }),
@@ -300,7 +313,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis2-1',
     /^it was killed$/,
   ),
-  one(
+  problemCase(
     'containers.ended',
     'one was stopped',
     inState('redis2', { state: 'exited', exitCode: 0 }),
@@ -308,7 +321,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis2-1',
     /^it was stopped/,
   ),
-  one(
+  problemCase(
     'containers.ended',
     'one has failed',
     inState('backend', { state: 'exited', exitCode: 3 }),
@@ -316,7 +329,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-backend-1',
     /exit code 3/,
   ),
-  one(
+  problemCase(
     'containers.ended',
     'one could not be started',
     inState('redis2', { state: 'created' }, { startError: 'port is already allocated' }),
@@ -324,8 +337,15 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis2-1',
     /^it could not be started: port is already allocated$/,
   ),
-  one('containers.paused', 'one is paused', inState('etcd1', { state: 'paused' }), 'bad', 'paws-etcd1-1', /paused/),
-  one(
+  problemCase(
+    'containers.paused',
+    'one is paused',
+    inState('etcd1', { state: 'paused' }),
+    'bad',
+    'paws-etcd1-1',
+    /paused/,
+  ),
+  problemCase(
     'containers.unhealthy',
     'a check fails',
     inState('etcd1', { health: 'unhealthy' }),
@@ -333,7 +353,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-etcd1-1',
     /health check fails/,
   ),
-  one(
+  problemCase(
     'containers.unhealthy',
     'one starts for ever',
     inState('etcd1', { health: 'starting', startedAt: now - 600_000 }),
@@ -341,7 +361,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-etcd1-1',
     /^it has been starting for 10m$/,
   ),
-  one(
+  problemCase(
     'containers.out-of-memory',
     'the kernel has ended one',
     inState('patroni2', { state: 'exited', exitCode: 137 }, { oomKilled: true }),
@@ -349,7 +369,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni2-1',
     /for want of memory at its limit of 384M/,
   ),
-  one(
+  problemCase(
     'containers.out-of-memory',
     'the kernel has killed a process of one that lives on',
     onEngine({ outOfMemoryKills: { 'paws-patroni3-1': 1 } }),
@@ -357,11 +377,11 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni3-1',
     /^the kernel killed a process in it for want of memory at its limit of 384M, 1 time since its start$/,
   ),
-  one(
+  problemCase(
     'containers.memory',
     'one is at its limit',
-    seeing(
-      containing('redis1', {
+    withSnapshotChanges(
+      withContainerFields('redis1', {
         usage: {
           status: 'ok',
           value: { cpuPercent: 1, memoryBytes: 180 * 2 ** 20, receivedBytesPerSecond: 0, sentBytesPerSecond: 0 },
@@ -375,7 +395,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis1-1',
     /^180M used of 192M, 94 %$/,
   ),
-  one(
+  problemCase(
     'containers.memory-limit',
     'a stack without limits fills the machine',
     { ...onMachine({ memoryBytes: 300 * 2 ** 20 }), containers: unlimited },
@@ -383,7 +403,7 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /without a limit for paws-/,
   ),
-  one(
+  problemCase(
     'containers.networks',
     'one was disconnected',
     withContainer('redis3', () => ({ networks: [] })),
@@ -391,7 +411,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis3-1',
     /on no network/,
   ),
-  one(
+  problemCase(
     'containers.networks',
     'one was connected again by hand',
     withContainer('redis3', () => ({ networks: [{ name: 'paws', address: '172.28.0.2', aliases: ['0123456789ab'] }] })),
@@ -399,7 +419,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis3-1',
     /^on paws it no longer goes by its name, redis3$/,
   ),
-  one(
+  problemCase(
     'containers.open-ports',
     'a database is open to all',
     withContainer('redis1', () => ({ ports: [{ port: 6379, hostIp: '0.0.0.0', hostPort: 6379 }] })),
@@ -407,7 +427,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-redis1-1',
     /^0\.0\.0\.0:6379 \(its 6379\) is open beyond this machine$/,
   ),
-  one(
+  problemCase(
     'containers.open-ports',
     'etcd is',
     withContainer('etcd1', () => ({ ports: [{ port: 2379, hostIp: '::', hostPort: 2379 }] })),
@@ -415,7 +435,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-etcd1-1',
     /^:::2379/,
   ),
-  one(
+  problemCase(
     'containers.open-ports',
     'etcd is, and asks who comes',
     withContainer('etcd1', ({ argv }) => ({
@@ -426,7 +446,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-etcd1-1',
     /^0\.0\.0\.0:2379/,
   ),
-  one(
+  problemCase(
     'containers.default-passwords',
     'the environment has one',
     withEnv({ PATRONI_SUPERUSER_PASSWORD: 'postgres' }),
@@ -434,7 +454,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni1-1',
     /^PATRONI_SUPERUSER_PASSWORD is a password that everybody tries first$/,
   ),
-  one(
+  problemCase(
     'containers.default-passwords',
     'none is asked for',
     withEnv({ ALLOW_EMPTY_PASSWORD: 'yes' }),
@@ -442,7 +462,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni1-1',
     /^ALLOW_EMPTY_PASSWORD lets in without a password$/,
   ),
-  one(
+  problemCase(
     'containers.default-passwords',
     'an address has its user for a password',
     withEnv({ DATABASE_URL: 'postgres://app:app@patroni1/app' }),
@@ -450,7 +470,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni1-1',
     /^DATABASE_URL lets in/,
   ),
-  one(
+  problemCase(
     'containers.default-passwords',
     'everybody is trusted',
     withEnv({ POSTGRES_HOST_AUTH_METHOD: 'trust' }),
@@ -458,7 +478,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni1-1',
     /^POSTGRES_HOST_AUTH_METHOD lets in/,
   ),
-  one(
+  problemCase(
     'containers.default-passwords',
     'the command line has one',
     withEnv({}, ['redis-server', '--requirepass', 'redis']),
@@ -466,7 +486,7 @@ export const machineAilments: readonly AilmentCase[] = [
     'paws-patroni1-1',
     /^--requirepass is a password/,
   ),
-  one(
+  problemCase(
     'containers.drift',
     'the file was changed',
     onEngine({ drifted: [{ container: 'paws-redis1-1', service: 'redis1' }] }),
@@ -474,7 +494,7 @@ export const machineAilments: readonly AilmentCase[] = [
     null,
     /say otherwise of redis1 than when it was made$/,
   ),
-  one(
+  problemCase(
     'containers.stale-images',
     'a Dockerfile was changed',
     onEngine({ staleImages: [{ image: 'paws-top/redis:latest', why: 'it was built from other files' }] }),

@@ -9,19 +9,19 @@ import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import { toDetails } from '../../source/engine/details.ts';
 import { report } from '../../source/stack/assess.ts';
 import { containerWith } from '../engine/containers.ts';
-import { containing, having, healthySnapshot } from '../helpers/snapshots.ts';
-import { healthyMachine, machineAilments } from './machine-ailments.ts';
+import { having, healthySnapshot, withContainerFields } from '../helpers/snapshots.ts';
+import { healthyMachine, machineProblemCases } from './machine-ailments.ts';
 
-const examined = (facts: DoctorFacts) => diagnose(facts, checks, { at: 0, tookMs: 1 });
+const diagnosisOf = (facts: DoctorFacts) => diagnose(facts, checks, { at: 0, tookMs: 1 });
 
 test('a healthy machine with a healthy stack has no findings', () => {
-  expect(examined(healthyMachine).findings).toEqual([]);
+  expect(diagnosisOf(healthyMachine).findings).toEqual([]);
   expect(healthyMachine.containers).toHaveLength(13);
 });
 
-for (const { check, when, facts, found } of machineAilments) {
+for (const { check, when, facts, found } of machineProblemCases) {
   test(`${check}: ${when}`, () => {
-    const findings = examined(facts).findings.filter((finding) => finding.check === check);
+    const findings = diagnosisOf(facts).findings.filter((finding) => finding.check === check);
     expect(findings).toEqual(
       found.map(({ level, subject, text }) =>
         expect.objectContaining({ check, level, subject, text: expect.stringMatching(text) }),
@@ -32,27 +32,27 @@ for (const { check, when, facts, found } of machineAilments) {
 
 test('every machine and container check has a test case that triggers it', () => {
   const own = [...machineChecks, tlsCheck, ...containerChecks].map(({ id }) => id);
-  expect(new Set(machineAilments.map(({ check }) => check))).toEqual(new Set(own));
+  expect(new Set(machineProblemCases.map(({ check }) => check))).toEqual(new Set(own));
 });
 
 test('timeouts reading container metrics, the Compose version or last log lines add no findings', () => {
-  const late: Problem = { kind: 'timeout', message: 'no answer', cause: null, tookMs: 2_000 };
-  const usage = { status: 'failed', value: null, at: null, tookMs: null, problem: late } as const;
-  const snapshot = having(healthySnapshot(), containing('redis1', { usage }));
+  const timeout: Problem = { kind: 'timeout', message: 'no answer', cause: null, tookMs: 2_000 };
+  const usage = { status: 'failed', value: null, at: null, tookMs: null, problem: timeout } as const;
+  const snapshot = having(healthySnapshot(), withContainerFields('redis1', { usage }));
   const engine = healthyMachine.engine && { ...healthyMachine.engine, compose: undefined };
-  expect(examined({ ...healthyMachine, engine, seen: { snapshot, report: report(snapshot) } }).findings).toEqual([]);
+  expect(diagnosisOf({ ...healthyMachine, engine, seen: { snapshot, report: report(snapshot) } }).findings).toEqual([]);
 
   const looping = containerWith({ container: { name: 'loop', state: 'restarting', restarts: 7 }, pid: null });
-  const unread = examined({ ...healthyMachine, containers: [looping], lastLines: { loop: null } }).findings;
+  const unread = diagnosisOf({ ...healthyMachine, containers: [looping], lastLines: { loop: null } }).findings;
   expect(unread.map(({ how }) => how)).toEqual(['what it said last could not be read']);
-  const silent = examined({ ...healthyMachine, containers: [looping], lastLines: { loop: [] } }).findings;
+  const silent = diagnosisOf({ ...healthyMachine, containers: [looping], lastLines: { loop: [] } }).findings;
   expect(silent.map(({ how }) => how)).toEqual(['it said nothing before it ended']);
 });
 
 test('findings never contain a password’s value', () => {
   const secret = 'letmein';
   const facts = { ...healthyMachine, containers: [containerWith({ env: { REDIS_PASSWORD: secret } })] };
-  const { findings } = examined(facts);
+  const { findings } = diagnosisOf(facts);
   expect(findings.map(({ check }) => check)).toContain('containers.default-passwords');
   expect(JSON.stringify(findings)).not.toContain(secret);
 });
@@ -64,13 +64,13 @@ test('a strong password, a password file and the PWD variable are not reported a
     PWD: 'test',
     URL: 'http://a:8f@b',
   };
-  expect(examined({ ...healthyMachine, containers: [containerWith({ env })] }).findings).toEqual([]);
+  expect(diagnosisOf({ ...healthyMachine, containers: [containerWith({ env })] }).findings).toEqual([]);
 });
 
 test('a finished task and a port published on loopback are not findings', () => {
   const task = containerWith({ container: { state: 'exited', exitCode: 0 }, pid: null });
   const program = containerWith({ ports: [{ port: 80, hostIp: '127.0.0.1', hostPort: 8080 }] });
-  expect(examined({ ...healthyMachine, containers: [task, program] }).findings).toEqual([]);
+  expect(diagnosisOf({ ...healthyMachine, containers: [task, program] }).findings).toEqual([]);
 });
 
 test.each([
@@ -90,14 +90,14 @@ test.each([
       HostConfig: { NetworkMode },
       NetworkSettings: { Networks },
     });
-    expect(examined({ ...healthyMachine, containers: [app] }).findings).toEqual([]);
+    expect(diagnosisOf({ ...healthyMachine, containers: [app] }).findings).toEqual([]);
   },
 );
 
 test('unreadable facts produce no findings, with a remote engine or with none', () => {
   const engine = healthyMachine.engine;
   if (engine === null) throw new Error('the healthy machine has an engine');
-  const blind: DoctorFacts = {
+  const unreadableFacts: DoctorFacts = {
     ...healthyMachine,
     seen: null,
     compose: null,
@@ -115,17 +115,17 @@ test('unreadable facts produce no findings, with a remote engine or with none', 
       routes: [],
     },
   };
-  expect(examined(blind).findings).toEqual([]);
-  expect(examined({ ...blind, engine: null, containers: [] }).findings).toEqual([]);
+  expect(diagnosisOf(unreadableFacts).findings).toEqual([]);
+  expect(diagnosisOf({ ...unreadableFacts, engine: null, containers: [] }).findings).toEqual([]);
 });
 
 test('findings are sorted by severity, and all their descriptive fields are filled in', () => {
-  const facts = machineAilments.find(({ check }) => check === 'containers.paused')?.facts ?? healthyMachine;
+  const facts = machineProblemCases.find(({ check }) => check === 'containers.paused')?.facts ?? healthyMachine;
   const both = { ...facts, machine: { ...facts.machine, inotifyInstances: 1 } };
-  const { findings } = examined(both);
+  const { findings } = diagnosisOf(both);
   expect(findings.map(({ level }) => level)).toEqual(['bad', 'warning']);
   for (const { what, text, how, why, mend, source } of findings) {
-    for (const words of [what, text, how, why, mend, source]) expect(words.length).toBeGreaterThan(4);
+    for (const field of [what, text, how, why, mend, source]) expect(field.length).toBeGreaterThan(4);
   }
 });
 

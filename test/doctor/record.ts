@@ -35,10 +35,10 @@ const facts = await readStackFacts({ engine, access, details });
 engine.close();
 
 /** Removes a container's arguments, environment and labels, which may contain secrets. */
-const bare = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {} });
+const redact = (each: ContainerDetails): ContainerDetails => ({ ...each, argv: [], env: {}, labels: {} });
 const seen = { snapshot: view.snapshot, report: view.report };
 const text = JSON.stringify(
-  { seen, machine: null, engine: null, compose: null, containers: details.map(bare), ...facts },
+  { seen, machine: null, engine: null, compose: null, containers: details.map(redact), ...facts },
   null,
   1,
 );

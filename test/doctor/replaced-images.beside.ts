@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { readStaleImages } from '../../source/doctor/facts-engine-images.ts';
 import { toDetails } from '../../source/engine/details.ts';
-import type { Run } from '../../source/engine/run.ts';
+import type { RunSubprocess } from '../../source/engine/run.ts';
 import { ensureImages } from '../helpers/stack.ts';
 
 const docker = (...args: readonly string[]): string => execFileSync('docker', args, { encoding: 'utf8' }).trim();
-const cli: Run = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });
+const cli: RunSubprocess = async (argv) => ({ exitCode: 0, stdout: docker(...argv), stderr: '' });
 
 test('an image counts as replaced when its tag has moved, not when the Compose label holds a different digest', async () => {
   await ensureImages();

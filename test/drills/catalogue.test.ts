@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import { catalogue } from '../../source/drills/catalogue.ts';
+import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { drillsFor, findDrill } from '../../source/drills/choose.ts';
 import * as h from '../helpers/snapshots.ts';
-import { seenAs, seenWith } from './seen.ts';
+import { stackStateOf, stackStateWith } from './seen.ts';
 
 const ids = (drills: readonly { readonly id: string }[]) => drills.map((drill) => drill.id);
 
 test('the catalogue contains each planned drill exactly once', () => {
-  expect(ids(catalogue)).toEqual([...new Set(ids(catalogue))]);
-  expect(ids(catalogue)).toEqual(
+  expect(ids(drillCatalogue)).toEqual([...new Set(ids(drillCatalogue))]);
+  expect(ids(drillCatalogue)).toEqual(
     expect.arrayContaining([
       ...['kill', 'stop', 'pause', 'partition', 'isolate'].map((fault) => `patroni-leader-${fault}`),
       ...['postgres-crash', 'switchover', 'failover', 'replica-kill'].map((what) => `patroni-${what}`),
@@ -21,10 +21,10 @@ test('the catalogue contains each planned drill exactly once', () => {
 });
 
 test('only the quorum loss drill exceeds the tolerance', () => {
-  expect(ids(catalogue.filter((drill) => drill.beyondTolerance))).toEqual(['etcd-quorum-loss']);
+  expect(ids(drillCatalogue.filter((drill) => drill.beyondTolerance))).toEqual(['etcd-quorum-loss']);
 });
 
-test.each(catalogue.map((drill) => [drill.id, drill] as const))(
+test.each(drillCatalogue.map((drill) => [drill.id, drill] as const))(
   '%s has a short label, a full-sentence description and a system to measure',
   (_, drill) => {
     expect(drill.label.split(' ').length).toBeLessThanOrEqual(4);
@@ -34,12 +34,12 @@ test.each(catalogue.map((drill) => [drill.id, drill] as const))(
 );
 
 test('only drills with an unplanned Redis failover allow data loss', () => {
-  const promised = catalogue.map((drill) => [
+  const promised = drillCatalogue.map((drill) => [
     drill.id,
     Object.values(drill.expects).every(({ loss }) => loss === 'none'),
   ]);
-  const open = promised.filter(([, all]) => all === false).map(([id]) => id);
-  expect(open).toEqual([
+  const allowingLoss = promised.filter(([, all]) => all === false).map(([id]) => id);
+  expect(allowingLoss).toEqual([
     'redis-master-kill',
     'redis-master-pause',
     'redis-master-partition',
@@ -50,12 +50,12 @@ test('only drills with an unplanned Redis failover allow data loss', () => {
 
 describe('the drills offered for a stack', () => {
   test('the full stack gets all drills', () => {
-    expect(drillsFor(seenWith())).toEqual(catalogue);
+    expect(drillsFor(stackStateWith())).toEqual(drillCatalogue);
   });
 
   test('a stack without Sentinels gets no drill that uses or kills one', () => {
-    const offered = ids(drillsFor(seenAs(h.healthySnapshot({ sentinel: null }))));
-    expect(ids(catalogue).filter((id) => !offered.includes(id))).toEqual([
+    const offered = ids(drillsFor(stackStateOf(h.healthySnapshot({ sentinel: null }))));
+    expect(ids(drillCatalogue).filter((id) => !offered.includes(id))).toEqual([
       'redis-failover',
       'redis-switchover',
       'sentinel-kill',
@@ -63,31 +63,31 @@ describe('the drills offered for a stack', () => {
   });
 
   test('an etcd-only stack gets only the etcd drills', () => {
-    const offered = drillsFor(seenAs(h.healthySnapshot({ patroni: null, redis: null, sentinel: null })));
+    const offered = drillsFor(stackStateOf(h.healthySnapshot({ patroni: null, redis: null, sentinel: null })));
     expect(ids(offered)).toEqual(['etcd-leader-kill', 'etcd-follower-kill', 'etcd-move-leader', 'etcd-quorum-loss']);
   });
 });
 
 describe('finding a drill by name', () => {
   test('returns the catalogue entry', () => {
-    expect(findDrill('cascade', seenWith())).toBe(catalogue.find((drill) => drill.id === 'cascade'));
+    expect(findDrill('cascade', stackStateWith())).toBe(drillCatalogue.find((drill) => drill.id === 'cascade'));
   });
 
   test('a network drill targeted at a member measures that member’s system', () => {
-    expect(findDrill('slow-network:redis2', seenWith())).toMatchObject({
+    expect(findDrill('slow-network:redis2', stackStateWith())).toMatchObject({
       id: 'slow-network:redis2',
       breaks: [{ fault: { kind: 'delay' }, target: { member: 'redis2' } }],
       expects: { redis: { outage: 'none', targetMs: 30_000 } },
     });
-    expect(Object.keys(findDrill('network-loss:sentinel1', seenWith()).expects)).toEqual(['redis']);
+    expect(Object.keys(findDrill('network-loss:sentinel1', stackStateWith()).expects)).toEqual(['redis']);
   });
 
   test.each([
     ['patroni-leader-klil', /no drill is called "patroni-leader-klil"; there are patroni-leader-kill, /],
     ['slow-network:redis9', /no member is called "redis9"; there are etcd1, /],
     ['cascade:redis1', /"cascade" chooses its target by role; a member can be named for slow-network, network-loss, /],
-  ])('%s is rejected with the list of valid names', (word, message) => {
-    const find = () => findDrill(word, seenWith());
+  ])('%s is rejected with the list of valid names', (name, message) => {
+    const find = () => findDrill(name, stackStateWith());
     expect(find).toThrow(StackError);
     expect(find).toThrow(message);
   });

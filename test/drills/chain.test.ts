@@ -6,13 +6,13 @@ import { type ChainStack, parseChain } from '../../source/drills/chain.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import { brokenLimits } from '../../source/drills/report/expectations.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
-import { facts, seenWith } from './seen.ts';
+import { facts, stackStateWith } from './seen.ts';
 
 const file = (name: string) =>
   readFileSync(join(import.meta.dirname, '..', 'fixtures', 'chains', `${name}.yaml`), 'utf8');
 
 /** Returns the error message with which a drill file is rejected. */
-function refusal(text: string, stack?: ChainStack): string {
+function rejectionMessage(text: string, stack?: ChainStack): string {
   try {
     parseChain(text, 'x', stack);
   } catch (error) {
@@ -80,8 +80,8 @@ describe('a valid drill file', () => {
     const own = chain.steps.flatMap((one) =>
       one.kind === 'drill' && typeof one.drill !== 'string' ? [one.drill] : [],
     );
-    expect(own.map((drill) => planDrill(drill, seenWith(), facts).missing)).toEqual([[], [], []]);
-    expect(own.map((drill) => Object.keys(planDrill(drill, seenWith(), facts).predictions))).toEqual([
+    expect(own.map((drill) => planDrill(drill, stackStateWith(), facts).missing)).toEqual([[], [], []]);
+    expect(own.map((drill) => Object.keys(planDrill(drill, stackStateWith(), facts).predictions))).toEqual([
       ['redis'],
       ['patroni', 'redis'],
       ['etcd'],
@@ -117,8 +117,8 @@ describe('an invalid file is rejected with its name, the line and the problem', 
     ['no-unit', /^x, line 4: "wait" must be a duration/],
     ['no-yaml', /^x, line 5: invalid YAML .* \{ is not closed/],
     ['nothing-broken', /^x, line 1: .*a drill or a break/],
-  ])('%s.yaml', (name, sentence) => {
-    expect(refusal(file(name))).toMatch(sentence);
+  ])('%s.yaml', (name, message) => {
+    expect(rejectionMessage(file(name))).toMatch(message);
   });
 
   const kill = (...lines: string[]) => step('break: kill', 'target: redis.master', ...lines);
@@ -156,13 +156,13 @@ describe('an invalid file is rejected with its name, the line and the problem', 
     [step('break:', '  - { fault: kill, target: redis.master }', 'target: redis.master'), 5, /unknown key "target"/],
     [step('break:', '  - { fault: kill, target: redis.master }', '  - { fault: rate, target: a }'), 5, /"kbit"/],
   ])('case %#: line $1, $2', (text, line, problem) => {
-    expect(refusal(text)).toMatch(new RegExp(`^x, line ${line}: .*${problem.source}`));
+    expect(rejectionMessage(text)).toMatch(new RegExp(`^x, line ${line}: .*${problem.source}`));
   });
 });
 
 describe('every step is checked against the stack before the first one runs', () => {
-  const stack = { seen: seenWith(), hasApps: false };
-  const late = (entry: string) => `steps:\n  - drill: redis-switchover\n  - ${entry}\n`;
+  const stack = { seen: stackStateWith(), hasApps: false };
+  const withLateStep = (entry: string) => `steps:\n  - drill: redis-switchover\n  - ${entry}\n`;
 
   test.each([
     ['{ break: kill, target: patroni9 }', /no member "patroni9".*did you mean "patroni1"/],
@@ -173,18 +173,18 @@ describe('every step is checked against the stack before the first one runs', ()
     ['{ drill: patroni-switchover, expect: { haproxy: { outage: 5s } } }', /the stack has no haproxy/],
     ['{ drill: redis-switchover, expect: { app: { outage: 5s } } }', /no application is named/],
   ])('%s', (entry, problem) => {
-    expect(refusal(late(entry), stack)).toMatch(new RegExp(`^x, line 3: .*${problem.source}`));
+    expect(rejectionMessage(withLateStep(entry), stack)).toMatch(new RegExp(`^x, line 3: .*${problem.source}`));
   });
 
   test('an application may be configured in the file or outside it', () => {
-    const text = late('{ drill: redis-switchover, expect: { app: { outage: 3s, failed: 5% } } }');
+    const text = withLateStep('{ drill: redis-switchover, expect: { app: { outage: 3s, failed: 5% } } }');
     const expected = { limits: { app: { outageMs: 3000, failedPercent: 5 } } };
     expect(parseChain(`${text}app: http://shop/`, 'x', stack).steps[1]).toMatchObject(expected);
     expect(parseChain(text, 'x', { ...stack, hasApps: true }).steps[1]).toMatchObject(expected);
   });
 
   test('a member named without "expect" is measured by its own system', () => {
-    const { steps } = parseChain(late('{ break: kill, target: redis3 }'), 'x', stack);
+    const { steps } = parseChain(withLateStep('{ break: kill, target: redis3 }'), 'x', stack);
     expect(steps[1]).toMatchObject({ drill: { expects: { redis: {} } } });
   });
 

@@ -1,4 +1,4 @@
-import { docker, ofStack } from '../helpers/stack.ts';
+import { docker, stackLabels } from '../helpers/stack.ts';
 
 /** Returns the engine's lifecycle events for the stack's containers since `epochS`, excluding health checks. */
 export async function changesSince(epochS: number): Promise<readonly string[]> {
@@ -6,7 +6,7 @@ export async function changesSince(epochS: number): Promise<readonly string[]> {
     since: epochS,
     until: Math.floor(Date.now() / 1000) + 1,
     filters: {
-      label: ofStack,
+      label: stackLabels,
       event: ['kill', 'die', 'stop', 'start', 'pause', 'unpause'],
     },
   });

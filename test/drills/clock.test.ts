@@ -1,16 +1,16 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { monotonicOf, watchInjection } from '../../source/drills/clock.ts';
+import { toMonotonicMs, watchInjection } from '../../source/drills/clock.ts';
 import type { EngineEvent } from '../../source/engine/types.ts';
 
 /** A fake engine whose clock is `aheadMs` ahead of ours, and whose events the test emits. */
 function engine({ aheadMs = 0 } = {}) {
-  let say: (event: EngineEvent) => void = () => {};
+  let emit: (event: EngineEvent) => void = () => {};
   let lose: (error: Error) => void = () => {};
   async function* events(signal: AbortSignal, opened: () => void): AsyncGenerator<EngineEvent> {
     opened();
     for (;;) {
       const next = new Promise<EngineEvent | null>((resolve, reject) => {
-        say = resolve;
+        emit = resolve;
         lose = reject;
         signal.addEventListener('abort', () => resolve(null));
       });
@@ -24,7 +24,7 @@ function engine({ aheadMs = 0 } = {}) {
     watched: { events, skew },
     lose: () => lose(new Error('gone')),
     say: (containerId: string, action: string, at: number) =>
-      say({ containerId, action, at, name: containerId, project: null, attributes: {} }),
+      emit({ containerId, action, at, name: containerId, project: null, attributes: {} }),
   };
 }
 
@@ -36,11 +36,11 @@ function watch(given: ReturnType<typeof engine>) {
 
 test('an epoch time is converted to the matching monotonic time', () => {
   const before = performance.now();
-  const at = monotonicOf(Date.now() - 5_000);
+  const at = toMonotonicMs(Date.now() - 5_000);
   expect(at).toBeGreaterThan(before - 5_002);
   expect(at).toBeLessThan(performance.now() - 4_998);
   const from = performance.now();
-  const ahead = monotonicOf(Date.now() + 700, 700);
+  const ahead = toMonotonicMs(Date.now() + 700, 700);
   expect(ahead).toBeGreaterThan(from - 2);
   expect(ahead).toBeLessThan(performance.now() + 2);
 });
@@ -50,7 +50,7 @@ test('returns the timestamp of the first event that matches the container and ac
   const { ready, timeOf } = watch(docker);
   await ready;
   const since = Date.now();
-  const told = timeOf('abc', ['kill', 'die'], since, 2_000);
+  const eventTime = timeOf('abc', ['kill', 'die'], since, 2_000);
   for (const [id, action, at] of [
     ['other', 'kill', since + 1],
     ['abc', 'kill', since - 60_000],
@@ -61,7 +61,7 @@ test('returns the timestamp of the first event that matches the container and ac
     docker.say(id, action, at);
     await new Promise(setImmediate);
   }
-  expect(await told).toBe(since + 3.25);
+  expect(await eventTime).toBe(since + 3.25);
 });
 
 test('an event that arrived before the query is found too', async () => {
@@ -81,9 +81,9 @@ test('events are matched correctly when the engine’s clock is skewed', async (
   const since = Date.now();
   docker.say('abc', 'kill', since + 90_010);
   await new Promise(setImmediate);
-  const told = await timeOf('abc', ['kill'], since, 1_000);
-  expect(told).toBe(since + 90_010);
-  expect(Math.abs(monotonicOf(told ?? 0, skewMs()) - monotonicOf(since + 10))).toBeLessThan(50);
+  const eventTime = await timeOf('abc', ['kill'], since, 1_000);
+  expect(eventTime).toBe(since + 90_010);
+  expect(Math.abs(toMonotonicMs(eventTime ?? 0, skewMs()) - toMonotonicMs(since + 10))).toBeLessThan(50);
 });
 
 test('a missing event gives null after the timeout, even if the stream was lost', async () => {

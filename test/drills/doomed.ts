@@ -1,23 +1,23 @@
 /**
  * Injects a fault like a drill, then dies at the configured moment, killing itself if the timing must be exact. argv[2]
- * is a `Doom` as JSON. Prints the watchdog's pid, then `measuring` if it reaches that stage.
+ * is a `CrashScenario` as JSON. Prints the watchdog's pid, then `measuring` if it reaches that stage.
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Member } from '../../source/base/topology.ts';
 import { prepareFault } from '../../source/drills/faults/faults.ts';
-import { startDeadMan } from '../../source/drills/journal/dead-man.ts';
+import { startWatchdog } from '../../source/drills/journal/dead-man.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
 import { thisProcess } from '../../source/drills/journal/owner.ts';
-import { requestsOver } from '../../source/drills/requests.ts';
+import { bindRequestFaults } from '../../source/drills/requests.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
-import type { Fault, Target } from '../../source/systems/kit/drills/types.ts';
+import type { DrillTarget, Fault } from '../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
-import { seenAs } from './seen.ts';
+import { stackStateOf } from './seen.ts';
 
-export type Doom = {
+export type CrashScenario = {
   readonly project: string;
-  readonly target: Target;
+  readonly target: DrillTarget;
   /** The member that a partition separates the target from. */
   readonly peer: Pick<Member, 'name' | 'system' | 'container'>;
   readonly fault: Fault;
@@ -26,18 +26,18 @@ export type Doom = {
   readonly deadlineMs: number;
 };
 
-const doom = JSON.parse(process.argv[2] ?? '') as Doom;
-const { project, target, fault, dies } = doom;
+const scenario = JSON.parse(process.argv[2] ?? '') as CrashScenario;
+const { project, target, fault, dies } = scenario;
 const { env } = process;
 const die = () => process.kill(process.pid, 'SIGKILL');
 const engine = await connectEngine({ host: null, env });
 const owner = await thisProcess();
 const cli = join(import.meta.dirname, '..', '..', 'dist', 'cli.js');
 const argv = [process.execPath, cli, 'heal', '--dead-man'];
-const { pid } = await startDeadMan({ order: { project, owner }, argv, env });
+const { pid } = await startWatchdog({ order: { project, owner }, argv, env });
 process.stdout.write(`${pid}\n`);
-const access = [{ member: { aliases: [], ...doom.peer } as unknown as Member }];
-const requests = requestsOver({ engine, access: [], seen: seenAs(healthySnapshot()), note: () => {} });
+const access = [{ member: { aliases: [], ...scenario.peer } as unknown as Member }];
+const requests = bindRequestFaults({ engine, access: [], seen: stackStateOf(healthySnapshot()), note: () => {} });
 const { undo, inject } = await prepareFault(fault, target, { engine, project, access, requests });
 const now = Date.now();
 await openJournal({ env, project }).write({
@@ -49,7 +49,7 @@ await openJournal({ env, project }).write({
   drill: 'doomed',
   what: `${fault.kind} of ${target.name}`,
   createdAt: now,
-  deadlineAt: now + doom.deadlineMs,
+  deadlineAt: now + scenario.deadlineMs,
   undo,
   owner,
 });

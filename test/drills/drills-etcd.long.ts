@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
-import { drilled, leftovers, resultOf } from '../helpers/drill.ts';
-import { ensureStack, healthy, okReport } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
+import { ensureStack, okReport, waitUntilHealthy } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -9,10 +9,10 @@ const passed = { code: 0, report: { verdict: 'passed', healed: true } };
 const nothingLost = { lost: 0, unexpected: 0 };
 
 test('after the etcd leader is killed, etcd is writable within 4 s and Patroni keeps its leader', async () => {
-  const run = await drilled('etcd-leader-kill');
+  const run = await runDrillWithReport('etcd-leader-kill');
   expect(run).toMatchObject(passed);
   const [etcd, patroni] = [resultOf(run.report, 'etcd'), resultOf(run.report, 'patroni')];
-  within(etcd.phases.writableMs, 4_000);
+  expectWithinMs(etcd.phases.writableMs, 4_000);
   expect(etcd.writes).toMatchObject(nothingLost);
   expect(etcd.leaderAfter).not.toBe(etcd.leaderBefore);
   expect(patroni.leaderAfter).toBe(patroni.leaderBefore);
@@ -20,7 +20,7 @@ test('after the etcd leader is killed, etcd is writable within 4 s and Patroni k
 });
 
 test('quorum loss blocks all writes until it is healed, and then everything recovers', async () => {
-  const run = await drilled('etcd-quorum-loss');
+  const run = await runDrillWithReport('etcd-quorum-loss');
   expect(run).toMatchObject(passed);
   const healedAt = run.report.healedMs ?? 0;
   expect(healedAt).toBeGreaterThan(20_000);
@@ -37,6 +37,6 @@ test('quorum loss blocks all writes until it is healed, and then everything reco
 });
 
 test('nothing is left behind', async () => {
-  await healthy();
-  expect(await leftovers()).toEqual([]);
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
 });

@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
 import { runCli } from '../helpers/cli.ts';
-import { journalFiles, leftovers, processes, type RunningDrill, startDrill } from '../helpers/drill.ts';
-import { containerOf, ensureStack, eventually, healthy, ours } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { findDrillLeftovers, journalFiles, markedProcesses, type RunningDrill, startDrill } from '../helpers/drill.ts';
+import { containerOf, ensureStack, eventually, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
-function begun(id: string): RunningDrill {
+function startTestDrill(id: string): RunningDrill {
   const running = startDrill([id, '--yes', '--json']);
   onTestFinished(() => running.end());
   return running;
@@ -26,11 +26,11 @@ async function paused() {
 }
 
 test('if a drill is killed with SIGKILL during recovery, the watchdog undoes everything before the deadline', async () => {
-  const running = begun('redis-master-pause');
+  const running = startTestDrill('redis-master-pause');
   await running.says(/^recovering:/m);
   const { deadlineAt, isPaused, name } = await paused();
   expect(await isPaused()).toBe(true);
-  expect(processes()).toHaveLength(2); // the drill and its watchdog
+  expect(markedProcesses()).toHaveLength(2); // the drill and its watchdog
 
   running.signal('SIGKILL');
   const killed = performance.now();
@@ -40,17 +40,17 @@ test('if a drill is killed with SIGKILL during recovery, the watchdog undoes eve
   // Ask Docker directly, because paws-top commands would heal at startup.
   await eventually(async () => ((await isPaused()) ? null : true), left);
   process.stdout.write(`undone ${Math.round(performance.now() - killed)} ms after the kill, ${left} ms were left\n`);
-  await eventually(() => (journalFiles().length === 0 && processes().length === 0 ? true : null), 30_000);
-  expect(await leftovers()).toEqual([]);
+  await eventually(() => (journalFiles().length === 0 && markedProcesses().length === 0 ? true : null), 30_000);
+  expect(await findDrillLeftovers()).toEqual([]);
 
-  const { code, stdout, stderr } = await runCli(['heal', ...ours]);
+  const { code, stdout, stderr } = await runCli(['heal', ...projectArgs]);
   expect({ code, stdout }).toEqual({ code: 0, stdout: 'nothing to heal\n' });
   expect(stderr).toMatch(new RegExp(`^healed in "paws" at .* by the dead-man: .*${name}.*$`, 'm'));
-  await healthy();
+  await waitUntilHealthy();
 });
 
 test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within 15 s', async () => {
-  const running = begun('patroni-leader-pause');
+  const running = startTestDrill('patroni-leader-pause');
   await running.says(/^recovering:/m);
   const { isPaused } = await paused();
   expect(await isPaused()).toBe(true);
@@ -62,20 +62,20 @@ test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within
   process.stdout.write(`ended ${Math.round(tookMs)} ms after Ctrl+C\n`);
   expect(await isPaused()).toBe(false);
   expect(code).toBe(130);
-  within(tookMs, 15_000);
+  expectWithinMs(tookMs, 15_000);
   expect(report).toMatchObject({ verdict: 'inconclusive', healed: true, why: expect.stringMatching(/stopped/) });
-  await healthy();
-  expect(await leftovers()).toEqual([]);
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
 });
 
 test('a second Ctrl+C exits at once, and the watchdog heals', async () => {
-  const running = begun('patroni-leader-pause');
+  const running = startTestDrill('patroni-leader-pause');
   await running.says(/^recovering:/m);
   const { isPaused } = await paused();
   running.signal('SIGINT');
   running.signal('SIGINT');
   expect(await running.finished).toMatchObject({ code: 130 });
   await eventually(async () => (!(await isPaused()) && journalFiles().length === 0 ? true : null), 15_000);
-  await healthy();
-  expect(await leftovers()).toEqual([]);
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
 });

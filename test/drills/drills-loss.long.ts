@@ -2,10 +2,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { inside, leftovers, resultOf, sql, startDrill } from '../helpers/drill.ts';
+import { execInService, findDrillLeftovers, resultOf, sql, startDrill } from '../helpers/drill.ts';
 import { markersSql } from '../helpers/markers.ts';
-import { soFar, startRecording } from '../helpers/recorded.ts';
-import { containerOf, ensureStack, eventually, healthy, status } from '../helpers/stack.ts';
+import { readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
+import { containerOf, ensureStack, eventually, status, waitUntilHealthy } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
@@ -43,11 +43,11 @@ test('without synchronous replication, writes acknowledged after replication is 
     await rm(folder, { recursive: true });
     await configure({ synchronous_mode: true });
     await eventually(async () => ((await commitsWait()) ? true : null), 30_000);
-    await healthy();
+    await waitUntilHealthy();
   }, 120_000);
   await configure({ synchronous_mode: false });
   await eventually(async () => ((await commitsWait()) ? null : true), 30_000);
-  await healthy();
+  await waitUntilHealthy();
   await writeFile(join(folder, 'chain.yaml'), chain);
 
   const recorder = await startRecording();
@@ -87,18 +87,21 @@ test('without synchronous replication, writes acknowledged after replication is 
   expect(kept.size).toBeGreaterThan(20);
 
   // A passive monitor detects the data loss from its heartbeat of one write per second.
-  const told = await eventually(
-    () => soFar(recorder.file).events.find(({ fact, lostMs }) => fact?.topic === 'patroni.writable' && lostMs) ?? null,
+  const lossEvent = await eventually(
+    () =>
+      readRecordingSoFar(recorder.file).events.find(
+        ({ fact, lostMs }) => fact?.topic === 'patroni.writable' && lostMs,
+      ) ?? null,
     10_000,
   );
-  expect(told.text).toMatch(/^patroni\d acknowledges writes again after .*; those of [1-3] s before are lost$/);
+  expect(lossEvent.text).toMatch(/^patroni\d acknowledges writes again after .*; those of [1-3] s before are lost$/);
   const ledgerMs = (last?.ackedMs ?? 0) - (first?.ackedMs ?? 0);
-  expect(Math.abs((told.lostMs ?? 0) - ledgerMs)).toBeLessThan(1_500);
+  expect(Math.abs((lossEvent.lostMs ?? 0) - ledgerMs)).toBeLessThan(1_500);
   await recorder.kill();
 });
 
 test('nothing is left behind', async () => {
-  await healthy();
-  expect(await leftovers()).toEqual([]);
-  expect(await inside('patroni1', 'patronictl show-config')).toMatch(/synchronous_mode: true/);
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
+  expect(await execInService('patroni1', 'patronictl show-config')).toMatch(/synchronous_mode: true/);
 });

@@ -1,9 +1,9 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { drilled, resultOf } from '../helpers/drill.ts';
+import { resultOf, runDrillWithReport } from '../helpers/drill.ts';
 import { ensureStack, okReport, project } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 import { expectReplaced } from './out-of-reach.ts';
-import { callOutsider, longestGap } from './outsider.ts';
+import { longestGap, startIndependentClient } from './outsider.ts';
 
 beforeAll(ensureStack);
 
@@ -11,9 +11,9 @@ const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: proj
 const nothingLost = { lost: 0, unexpected: 0 };
 
 test('a killed leader is replaced within 25 s without data loss, and an independent client sees the same downtime', async () => {
-  const outsider = await callOutsider();
+  const outsider = await startIndependentClient();
   onTestFinished(() => outsider.remove());
-  const run = await drilled('patroni-leader-kill');
+  const run = await runDrillWithReport('patroni-leader-kill');
   const after = await okReport();
   const acks = await outsider.stop();
 
@@ -25,17 +25,17 @@ test('a killed leader is replaced within 25 s without data loss, and an independ
   const { detectedMs, electedMs, writableMs, redundantMs } = phases;
   const order = [0, detectedMs, electedMs, writableMs, redundantMs];
   expect(order).toEqual(order.map(Number).sort((a, b) => a - b));
-  within(writableMs, 25_000);
+  expectWithinMs(writableMs, 25_000);
 
   expect(after.patroni).toMatchObject({ leader: leaderAfter, writable: true });
   expect(after.patroni?.members.map(({ name, state }) => [name, state]).sort()).toEqual(
     ['patroni1', 'patroni2', 'patroni3'].map((name) => [name, name === leaderAfter ? 'running' : 'streaming']),
   );
 
-  const seen = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
-  process.stdout.write(`outage by the report ${outageMs} ms, by the outsider ${seen} ms\n`);
+  const observedGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
+  process.stdout.write(`outage by the report ${outageMs} ms, by the outsider ${observedGapMs} ms\n`);
   expect(outageMs).toBeGreaterThan(10_000);
-  within(Math.abs(seen - (outageMs ?? 0)), 250);
+  expectWithinMs(Math.abs(observedGapMs - (outageMs ?? 0)), 250);
 }, 240_000);
 
 test(

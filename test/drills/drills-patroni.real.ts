@@ -1,7 +1,7 @@
 import { beforeAll, expect, test } from 'vitest';
-import { drilled, leftovers, resultOf } from '../helpers/drill.ts';
-import { ensureStack, healthy, project } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
+import { ensureStack, project, waitUntilHealthy } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -9,17 +9,17 @@ const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: proj
 const nothingLost = { lost: 0, unexpected: 0 };
 
 test.each(['patroni-leader-stop', 'patroni-switchover'])('%s is writable within 5 s without data loss', async (id) => {
-  const run = await drilled(id);
+  const run = await runDrillWithReport(id);
   expect(run).toMatchObject(passed);
   const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
-  within(phases.writableMs, 5_000);
-  within(outageMs, 5_000);
+  expectWithinMs(phases.writableMs, 5_000);
+  expectWithinMs(outageMs, 5_000);
   expect(writes).toMatchObject(nothingLost);
   expect(leaderAfter).not.toBe(leaderBefore);
 });
 
 test('patroni-postgres-crash measures an outage and keeps the same leader', async () => {
-  const run = await drilled('patroni-postgres-crash');
+  const run = await runDrillWithReport('patroni-postgres-crash');
   expect(run).toMatchObject(passed);
   const { phases, outageMs, writes, leaderBefore, leaderAfter } = resultOf(run.report, 'patroni');
   expect(leaderAfter).toBe(leaderBefore);
@@ -29,6 +29,6 @@ test('patroni-postgres-crash measures an outage and keeps the same leader', asyn
 });
 
 test('nothing is left behind', async () => {
-  await healthy();
-  expect(await leftovers()).toEqual([]);
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
 });

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { drill, leftovers } from '../helpers/drill.ts';
-import { containerOf, ensureStack, healthy, ours } from '../helpers/stack.ts';
+import { drill, findDrillLeftovers } from '../helpers/drill.ts';
+import { containerOf, ensureStack, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
 import { changesSince } from './changes-since.ts';
 
 beforeAll(ensureStack);
@@ -12,15 +12,15 @@ describe('on a degraded stack', () => {
   });
   afterAll(async () => {
     await (await containerOf('sentinel3')).start();
-    await healthy();
-    expect(await leftovers()).toEqual([]);
+    await waitUntilHealthy();
+    expect(await findDrillLeftovers()).toEqual([]);
   });
 
   test('a drill on the degraded system is not run, and exits 2 with the reason', async () => {
     const begun = Math.floor(Date.now() / 1000) + 1;
     const [headless, dry] = await Promise.all([
       drill('redis-master-kill'),
-      runCli(['drill', 'redis-master-kill', '--dry-run', ...ours]),
+      runCli(['drill', 'redis-master-kill', '--dry-run', ...projectArgs]),
     ]);
     expect(headless).toMatchObject({ code: 2, report: { verdict: 'not-run', injectedAt: null, systems: [] } });
     expect(headless.report?.why).toMatch(/Sentinel is degraded \(.*sentinel3.*\): wait until it is ok/);

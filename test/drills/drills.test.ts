@@ -2,15 +2,15 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Drilling, openDrilling } from '../../source/drills/drilling.ts';
+import { createDrillRunner, type DrillRunner } from '../../source/drills/drilling.ts';
 import { createDrills } from '../../source/drills/drills.ts';
-import type { DrillProgress, DrillReport, Ground } from '../../source/systems/kit/drills/types.ts';
+import type { DrillContext, DrillProgress, DrillReport } from '../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 import { progress } from '../screens/fake-drills.ts';
 import { viewOf } from '../screens/screen.ts';
 
 test('plans are null until the first refresh', async () => {
-  const drilling = { refresh: async () => {} } as unknown as Drilling;
+  const drilling = { refresh: async () => {} } as unknown as DrillRunner;
   const open = async () => ({
     drilling,
     plans: () => [],
@@ -27,12 +27,12 @@ test('plans are null until the first refresh', async () => {
 
 test('a finished drill can be dismissed while its report is being saved, but a running drill cannot', async () => {
   const kept = Promise.withResolvers<DrillReport>();
-  let tell: (next: DrillProgress) => void = () => {};
-  const run: Drilling['run'] = (_, { onProgress }) => {
-    tell = onProgress;
+  let publish: (next: DrillProgress) => void = () => {};
+  const run: DrillRunner['run'] = (_, { onProgress }) => {
+    publish = onProgress;
     return kept.promise;
   };
-  const drilling = { run, refresh: async () => {} } as unknown as Drilling;
+  const drilling = { run, refresh: async () => {} } as unknown as DrillRunner;
   const open = async () => ({
     drilling,
     plans: () => [],
@@ -43,10 +43,10 @@ test('a finished drill can be dismissed while its report is being saved, but a r
   const drills = createDrills({ open, left: [], perSecond: 20 });
   await drills.refresh();
   drills.start(progress().plan);
-  tell(progress({ stage: 'recovering' }));
+  publish(progress({ stage: 'recovering' }));
   drills.dismiss();
   expect(drills.progress.get()?.stage).toBe('recovering');
-  tell(progress({ stage: 'done' }));
+  publish(progress({ stage: 'done' }));
   drills.dismiss();
   expect(drills.progress.get()).toBeNull();
 });
@@ -55,8 +55,8 @@ test('a drill reports the preparing stage immediately, before any member is quer
   const state = mkdtempSync(join(tmpdir(), 'paws-top-drills-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
   const survey = () => Promise.reject(new Error('nobody answers'));
-  const ground = { env: { XDG_STATE_HOME: state }, project: 'paws', host: null, survey } as unknown as Ground;
-  const drilling = openDrilling({ ground, deadManArgv: [], ensureNettools: async () => {} });
+  const ground = { env: { XDG_STATE_HOME: state }, project: 'paws', host: null, survey } as unknown as DrillContext;
+  const drilling = createDrillRunner({ ground, deadManArgv: [], ensureNettools: async () => {} });
   const stages: string[] = [];
   const onProgress = ({ stage }: DrillProgress) => stages.push(stage);
   const run = drilling.run(progress().plan, { perSecond: 20, onProgress, signal: new AbortController().signal });

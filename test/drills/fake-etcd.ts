@@ -3,11 +3,11 @@ import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
 
 export type FakeHttp = { readonly port: number; readonly asked: readonly { path: string; body: unknown }[] };
-type Answer = { readonly status?: number; readonly body: unknown };
+type FakeResponse = { readonly status?: number; readonly body: unknown };
 
 /** Starts a JSON or text HTTP server for one test. If `answer` returns null, it must write the response itself. */
 export async function startHttp(
-  answer: (path: string, body: unknown, response: ServerResponse, request: IncomingMessage) => Answer | null,
+  answer: (path: string, body: unknown, response: ServerResponse, request: IncomingMessage) => FakeResponse | null,
 ): Promise<FakeHttp> {
   const asked: { path: string; body: unknown }[] = [];
   const server = createServer(async (request, response) => {
@@ -16,10 +16,10 @@ export async function startHttp(
     const body: unknown = text === '' ? null : JSON.parse(text);
     const path = request.url ?? '';
     asked.push({ path, body });
-    const said = answer(path, body, response, request);
-    if (said === null) return;
-    response.writeHead(said.status ?? 200);
-    response.end(typeof said.body === 'string' ? said.body : JSON.stringify(said.body));
+    const result = answer(path, body, response, request);
+    if (result === null) return;
+    response.writeHead(result.status ?? 200);
+    response.end(typeof result.body === 'string' ? result.body : JSON.stringify(result.body));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => {
@@ -36,13 +36,13 @@ type Key = { readonly value: string; readonly revision: number };
 type Store = { cluster: string; revision: number; keys: Map<string, Key> };
 
 /** Starts a fake etcd member that holds Patroni's leader key at revision 100, and streams the events a test emits. */
-export async function startEtcd({ at = '/service/paws/', store = storeOf(at) } = {}) {
+export async function startEtcd({ at = '/service/paws/', store = createEtcdStore(at) } = {}) {
   const streams = new Map<ServerResponse, (key: string) => boolean>();
   const watches: string[] = [];
   /** Scripted responses that the next watches receive immediately. */
   const scripts: WatchScript[] = [];
   const header = () => ({ revision: String(store.revision), cluster_id: store.cluster });
-  const comeTo = (revision: number) => {
+  const advanceTo = (revision: number) => {
     store.revision = Math.max(store.revision, revision);
   };
   const server = await startHttp((path, body, response) => {
@@ -54,7 +54,7 @@ export async function startEtcd({ at = '/service/paws/', store = storeOf(at) } =
     const covers = (key: string) => isIn(asked, at + key);
     response.writeHead(200);
     const { revision = 0, events = [], compacted } = (covers('leader') && scripts.shift()) || {};
-    comeTo(revision);
+    advanceTo(revision);
     response.write(`${JSON.stringify({ result: { header: header(), created: true } })}\n`);
     if (compacted !== undefined) {
       const canceled = { header: header(), canceled: true, compact_revision: String(compacted) };
@@ -73,7 +73,7 @@ export async function startEtcd({ at = '/service/paws/', store = storeOf(at) } =
     streams: () => streams.size,
     /** Emits one revision's event to the open watches. A null value deletes the key. */
     say(key: string, value: string | null, revision: number): void {
-      comeTo(revision);
+      advanceTo(revision);
       for (const [stream, covers] of streams) if (covers(key)) stream.write(lineOf(at + key, value, revision));
     },
     /** Queues a response that the next watch of the leader key receives immediately. */
@@ -116,7 +116,7 @@ type Range = { readonly key: string; readonly range_end?: string };
 type RangeRequest = Range & { readonly limit?: string; readonly min_mod_revision?: string };
 
 /** `others` is the number of unrelated keys that sort before Patroni's. */
-export const storeOf = (at = '/service/paws/', { revision = 100, others = 0, cluster = '1' } = {}): Store => ({
+export const createEtcdStore = (at = '/service/paws/', { revision = 100, others = 0, cluster = '1' } = {}): Store => ({
   cluster,
   revision,
   keys: new Map([
@@ -131,12 +131,12 @@ export const storeOf = (at = '/service/paws/', { revision = 100, others = 0, clu
 
 function range({ limit = '0', min_mod_revision: min = '0', ...asked }: RangeRequest, { keys }: Store): object {
   const found = [...keys].filter(([name, { revision }]) => isIn(asked, name) && revision >= Number(min));
-  const most = Number(limit) || found.length;
-  const kvs = found.slice(0, most).map(([name, { value, revision }]) => ({
+  const maxKeys = Number(limit) || found.length;
+  const kvs = found.slice(0, maxKeys).map(([name, { value, revision }]) => ({
     key: base64(name),
     value: base64(value),
     mod_revision: String(revision),
     ...(name.endsWith('/leader') ? { lease: '77' } : {}),
   }));
-  return { kvs, ...(found.length > most ? { more: true } : {}) };
+  return { kvs, ...(found.length > maxKeys ? { more: true } : {}) };
 }

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { type FakeServer, startServer } from '../systems/fake-server.ts';
 
 /** The fake server's reply to one statement. */
-export type Told = {
+export type FakePostgresReply = {
   /** One row of text columns. */
   readonly row?: Readonly<Record<string, 't' | 'f'>>;
   readonly error?: { readonly severity?: string; readonly code: string; readonly text: string };
@@ -13,8 +13,8 @@ export type Told = {
 
 /** Starts a server with enough of PostgreSQL's protocol 3 for single statements. `refuses` can reject the startup. */
 export function startPostgres(
-  answer: (sql: string) => Told | 'hangs',
-  refuses: () => Told['error'] | null = () => null,
+  answer: (sql: string) => FakePostgresReply | 'hangs',
+  refuses: () => FakePostgresReply['error'] | null = () => null,
 ): Promise<FakeServer> {
   return startServer((socket) => {
     const prepared = new Map<string, string>();
@@ -44,8 +44,8 @@ export function startPostgres(
         const [first = '', second = ''] = body.split('\0');
         if (type === 'P') prepared.set(first, second); // Parse: name, text
         if (type === 'B') sql = prepared.get(second) ?? ''; // Bind: portal, name
-        if (type === 'S') tell(socket, answer(sql));
-        if (type === 'Q') tell(socket, answer(first)); // simple query, without parameters or a name
+        if (type === 'S') sendReply(socket, answer(sql));
+        if (type === 'Q') sendReply(socket, answer(first)); // simple query, without parameters or a name
       }
     });
   });
@@ -54,16 +54,16 @@ export function startPostgres(
 /** The SSLRequest code, 80877103. */
 const sslRequest = '\x04\xd2\x16\x2f';
 
-function tell(socket: Socket, told: Told | 'hangs'): void {
-  if (told === 'hangs') return;
+function sendReply(socket: Socket, reply: FakePostgresReply | 'hangs'): void {
+  if (reply === 'hangs') return;
   const out: Buffer[] = [];
-  if (told.row !== undefined) out.push(...rowOf(told.row));
-  if (told.notice !== undefined) out.push(message('N', fieldsOf(told.notice)));
-  if (told.error !== undefined) out.push(message('E', fieldsOf({ severity: 'ERROR', ...told.error })));
-  else if (!told.ends) out.push(message('C', text(told.row === undefined ? 'INSERT 0 1' : 'SELECT 1')));
-  if (!told.ends) out.push(ready);
+  if (reply.row !== undefined) out.push(...rowOf(reply.row));
+  if (reply.notice !== undefined) out.push(message('N', fieldsOf(reply.notice)));
+  if (reply.error !== undefined) out.push(message('E', fieldsOf({ severity: 'ERROR', ...reply.error })));
+  else if (!reply.ends) out.push(message('C', text(reply.row === undefined ? 'INSERT 0 1' : 'SELECT 1')));
+  if (!reply.ends) out.push(ready);
   socket.write(Buffer.concat(out));
-  if (told.ends) socket.destroySoon();
+  if (reply.ends) socket.destroySoon();
 }
 
 const text = (value: string): Buffer => Buffer.from(`${value}\0`);
@@ -75,8 +75,8 @@ function int(value: number, bytes = 4): Buffer {
 const message = (type: string, body: Buffer): Buffer => Buffer.concat([Buffer.from(type), int(body.length + 4), body]);
 const ready = message('Z', Buffer.from('I'));
 
-const fieldsOf = (told: { severity: string; code: string; text: string }): Buffer =>
-  Buffer.concat([text(`S${told.severity}`), text(`C${told.code}`), text(`M${told.text}`), Buffer.from('\0')]);
+const fieldsOf = (reply: { severity: string; code: string; text: string }): Buffer =>
+  Buffer.concat([text(`S${reply.severity}`), text(`C${reply.code}`), text(`M${reply.text}`), Buffer.from('\0')]);
 
 const boolean = 16;
 function rowOf(row: Readonly<Record<string, string>>): Buffer[] {

@@ -1,18 +1,18 @@
-import type { Answer, LedgerStore, Line } from '../../source/systems/kit/drills/ledger-store.ts';
+import type { LedgerConnection, LedgerStore, WriteOutcome } from '../../source/systems/kit/drills/ledger-store.ts';
 
 /** A fake store member: whether it reports being writable, and how it answers writes. Tests may change it while it is in use. */
 export type FakeMember = {
   /** `hangs` never settles; an Error refuses the connection. */
   claims: boolean | Error | 'hangs';
-  answers: (id: string) => Answer | Promise<Answer>;
+  answers: (id: string) => WriteOutcome | Promise<WriteOutcome>;
   /** The received writes, oldest first, each with the index of its connection. */
   readonly got: { readonly id: string; readonly connection: number }[];
   readonly checks: { count: number };
   readonly connections: { readonly dead: boolean; kill(): void }[];
 };
 
-export const acked: Answer = { outcome: 'acked' };
-export const never = () => new Promise<Answer>(() => undefined);
+export const acked: WriteOutcome = { outcome: 'acked' };
+export const neverAnswers = () => new Promise<WriteOutcome>(() => undefined);
 
 export function fakeMember(claims: FakeMember['claims'], answers: FakeMember['answers'] = () => acked): FakeMember {
   return { claims, answers, got: [], checks: { count: 0 }, connections: [] };
@@ -28,7 +28,7 @@ export function fakeStore(members: Readonly<Record<string, FakeMember>>, spread 
     connect(name) {
       const member = members[name];
       if (member === undefined) throw new Error(`no ${name}`);
-      return openLine(member);
+      return openFakeConnection(member);
     },
     prepare: nothing,
     read: async () => new Set(),
@@ -37,7 +37,7 @@ export function fakeStore(members: Readonly<Record<string, FakeMember>>, spread 
   };
 }
 
-function openLine(member: FakeMember): Line {
+function openFakeConnection(member: FakeMember): LedgerConnection {
   let dead = false;
   const connection = member.connections.length;
   member.connections.push({
@@ -52,7 +52,7 @@ function openLine(member: FakeMember): Line {
     async check() {
       member.checks.count += 1;
       if (member.claims instanceof Error) throw member.claims;
-      if (member.claims === 'hangs') return never().then(() => false);
+      if (member.claims === 'hangs') return neverAnswers().then(() => false);
       return member.claims;
     },
     async write(id) {

@@ -5,14 +5,14 @@ import { onTestFinished } from 'vitest';
 import type { JournalEntry } from '../../source/systems/kit/drills/types.ts';
 
 /** Returns an environment with a temporary state directory for one test. */
-export function ownState(): NodeJS.ProcessEnv {
+export function tempStateEnv(): NodeJS.ProcessEnv {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-journal-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   return { ...process.env, XDG_STATE_HOME: folder };
 }
 
 /** An owner whose process does not exist. */
-export const nobody = { pid: 2 ** 22 + 1, startedAt: 'never' };
+export const deadOwner = { pid: 2 ** 22 + 1, startedAt: 'never' };
 
 export function entryWith(parts: Partial<JournalEntry>): JournalEntry {
   return {
@@ -25,7 +25,7 @@ export function entryWith(parts: Partial<JournalEntry>): JournalEntry {
     createdAt: 1_000,
     deadlineAt: 60_000,
     undo: [{ op: 'unpause', container: 'c2', name: 'patroni2' }],
-    owner: nobody,
+    owner: deadOwner,
     ...parts,
   };
 }

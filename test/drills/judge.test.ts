@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Evidence, judge, type Measurement } from '../../source/drills/judge.ts';
+import { type DrillEvidence, judgeDrill, type Measurement } from '../../source/drills/judge.ts';
 
 /** A killed leader that was replaced in time, without data loss. */
 const good: Measurement = {
@@ -17,7 +17,7 @@ const good: Measurement = {
   fitful: false,
   full: false,
 };
-const evidence = (one: Partial<Measurement> = {}, run: Partial<Evidence> = {}): Evidence => ({
+const evidence = (one: Partial<Measurement> = {}, run: Partial<DrillEvidence> = {}): DrillEvidence => ({
   missing: [],
   stopped: false,
   meddled: false,
@@ -31,14 +31,14 @@ const wrote = (change: Partial<Measurement['writes']>) => ({ writes: { ...good.w
 const times = (writableMs: number | null) => ({ phases: { ...good.phases, writableMs } });
 
 test('a timely, predicted recovery without data loss passes, and the explanation includes the measurements', () => {
-  expect(judge(evidence())).toEqual({
+  expect(judgeDrill(evidence())).toEqual({
     verdict: 'passed',
     why: 'patroni writable after 20.6 s (target 60 s, predicted 18–24 s), no acknowledged write lost.',
     systems: [{ system: 'patroni', failures: [], asPredicted: true }],
   });
 });
 
-test.each<[string, Evidence, string]>([
+test.each<[string, DrillEvidence, string]>([
   ['after the target', evidence(times(61_200)), 'patroni writable 61.2 s after the fault, target 60 s'],
   ['never', evidence(times(null)), 'patroni did not become writable again'],
   [
@@ -67,7 +67,7 @@ test.each<[string, Evidence, string]>([
     'patroni: writes were to go on, but stopped for 1.4 s (at most 1 s)',
   ],
 ])('a system that recovers %s fails', (_, input, failure) => {
-  const { verdict, why, systems } = judge(input);
+  const { verdict, why, systems } = judgeDrill(input);
   expect({ verdict, why, failures: systems[0]?.failures }).toEqual({
     verdict: 'failed',
     why: `${failure}.`,
@@ -76,17 +76,20 @@ test.each<[string, Evidence, string]>([
 });
 
 test('a drill that is not healed fails, regardless of the measurements', () => {
-  expect(judge(evidence({}, { healed: false }))).toMatchObject({ verdict: 'failed', why: 'Not everything is healed.' });
+  expect(judgeDrill(evidence({}, { healed: false }))).toMatchObject({
+    verdict: 'failed',
+    why: 'Not everything is healed.',
+  });
 });
 
 test('unexpected ids fail the drill even if data loss is allowed', () => {
-  expect(judge(evidence({ ...expects({ loss: 'as-configured' }), ...wrote({ unexpected: 2 }) })).verdict).toBe(
+  expect(judgeDrill(evidence({ ...expects({ loss: 'as-configured' }), ...wrote({ unexpected: 2 }) })).verdict).toBe(
     'failed',
   );
 });
 
 test('data loss that the configuration allows passes, and the count and durability are reported', () => {
-  const { verdict, why } = judge(
+  const { verdict, why } = judgeDrill(
     evidence({
       ...expects({ loss: 'as-configured' }),
       ...wrote({ acked: 919, lost: 187, durability: 'asynchronous' }),
@@ -100,7 +103,7 @@ test('data loss that the configuration allows passes, and the count and durabili
 test.each([27_118, 12_000])(
   'a recovery time of %i ms is reported as outside the prediction, but is not a failure',
   (writableMs) => {
-    const { verdict, why, systems } = judge(evidence(times(writableMs)));
+    const { verdict, why, systems } = judgeDrill(evidence(times(writableMs)));
     expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside: false });
     expect(why).toContain(
       `patroni writable after ${(writableMs / 1000).toFixed(1)} s, predicted 18–24 s: either the stack or the model is wrong; `,
@@ -109,12 +112,12 @@ test.each([27_118, 12_000])(
 );
 
 test('if no outage is predicted, a gap of up to a second matches the prediction and a longer one does not', () => {
-  const goesOn = { predicted: { minMs: 0, maxMs: 0, boundMs: 0, why: '' }, ...expects({ change: 'either' }) };
-  expect(judge(evidence({ ...goesOn, outageMs: 196 }))).toMatchObject({
+  const noOutage = { predicted: { minMs: 0, maxMs: 0, boundMs: 0, why: '' }, ...expects({ change: 'either' }) };
+  expect(judgeDrill(evidence({ ...noOutage, outageMs: 196 }))).toMatchObject({
     why: 'patroni: writes went on (longest gap 196 ms), no acknowledged write lost.',
     systems: [{ asPredicted: true }],
   });
-  expect(judge(evidence({ ...goesOn, outageMs: 4_000 }))).toMatchObject({
+  expect(judgeDrill(evidence({ ...noOutage, outageMs: 4_000 }))).toMatchObject({
     verdict: 'passed',
     why: expect.stringContaining(
       'was to go on taking writes, but they stopped for 4.0 s: either the stack or the model',
@@ -126,21 +129,24 @@ test('if no outage is predicted, a gap of up to a second matches the prediction 
 test.each([
   [3_199, true, 'writes stopped for 3.2 s at most, predicted up to 4 s, no'],
   [4_800, false, 'writes stopped for 4.8 s at most, predicted up to 4 s: either the stack or the model is wrong; no'],
-])('with intermittent writes, the longest gap of %i ms is compared with the prediction', (outageMs, inside, said) => {
-  const lossy = {
-    ...expects({ change: 'same-leader' }),
-    predicted: { minMs: 0, maxMs: 4_000, boundMs: 3_000, why: '' },
-    leaderAfter: 'patroni2',
-    fitful: true,
-    outageMs,
-  };
-  const { verdict, why, systems } = judge(evidence({ ...lossy, ...times(20) }));
-  expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside });
-  expect(why).toBe(`patroni: ${said} acknowledged write lost.`);
-  expect(judge(evidence({ ...lossy, ...times(20), outageMs: 61_000 })).systems[0]?.failures).toEqual([
-    'patroni: writes stopped for 61.0 s, target 60 s',
-  ]);
-});
+])(
+  'with intermittent writes, the longest gap of %i ms is compared with the prediction',
+  (outageMs, inside, fragment) => {
+    const lossy = {
+      ...expects({ change: 'same-leader' }),
+      predicted: { minMs: 0, maxMs: 4_000, boundMs: 3_000, why: '' },
+      leaderAfter: 'patroni2',
+      fitful: true,
+      outageMs,
+    };
+    const { verdict, why, systems } = judgeDrill(evidence({ ...lossy, ...times(20) }));
+    expect({ verdict, inside: systems[0]?.asPredicted }).toEqual({ verdict: 'passed', inside });
+    expect(why).toBe(`patroni: ${fragment} acknowledged write lost.`);
+    expect(judgeDrill(evidence({ ...lossy, ...times(20), outageMs: 61_000 })).systems[0]?.failures).toEqual([
+      'patroni: writes stopped for 61.0 s, target 60 s',
+    ]);
+  },
+);
 
 const quorum = {
   ...expects({ outage: 'until-healed', change: 'either', targetMs: 20_000 }),
@@ -149,9 +155,9 @@ const quorum = {
 };
 test('an expected outage until healing passes, and its target counts from the healing', () => {
   const run = { ...quorum, ...times(36_200), survivedMs: [-50, 900, 36_200] };
-  const outside = judge(evidence(run, { healingMs: 15_000 }));
+  const outside = judgeDrill(evidence(run, { healingMs: 15_000 }));
   expect(outside.systems[0]?.failures).toEqual(['patroni writable 21.2 s after the healing, target 20 s']);
-  const { verdict, why } = judge(evidence({ ...run, ...times(16_200) }, { healingMs: 15_000 }));
+  const { verdict, why } = judgeDrill(evidence({ ...run, ...times(16_200) }, { healingMs: 15_000 }));
   expect({ verdict, why }).toEqual({
     verdict: 'passed',
     why: 'patroni took no writes until it was healed, as expected, and was writable 1.2 s after that, no acknowledged write lost.',
@@ -159,7 +165,7 @@ test('an expected outage until healing passes, and its target counts from the he
 });
 
 test('an expected outage fails if a write survived before the healing', () => {
-  const { verdict, why } = judge(
+  const { verdict, why } = judgeDrill(
     evidence({ ...quorum, survivedMs: [-50, 900, 3_100, 3_200, 15_000] }, { healingMs: 14_000 }),
   );
   expect({ verdict, why }).toMatchObject({
@@ -168,7 +174,7 @@ test('an expected outage fails if a write survived before the healing', () => {
   });
 });
 
-test.each<[string, Evidence, string]>([
+test.each<[string, DrillEvidence, string]>([
   [
     'nobody could read back',
     evidence({ ...wrote({ lost: null, unexpected: null }), ...times(null) }),
@@ -189,19 +195,19 @@ test.each<[string, Evidence, string]>([
     'healed before writes were bound',
   ],
   ['nothing was measured', evidence({}, { systems: [] }), 'Nothing was measured'],
-])('the drill is inconclusive when %s', (_, input, said) => {
-  const { verdict, why } = judge(input);
-  expect({ verdict, why }).toEqual({ verdict: 'inconclusive', why: expect.stringContaining(said) });
+])('the drill is inconclusive when %s', (_, input, fragment) => {
+  const { verdict, why } = judgeDrill(input);
+  expect({ verdict, why }).toEqual({ verdict: 'inconclusive', why: expect.stringContaining(fragment) });
 });
 
 test('a definite failure takes precedence over missing data, and both are reported', () => {
-  const { verdict, why } = judge(evidence({ ...wrote({ lost: null, unexpected: null }), ...times(70_000) }));
+  const { verdict, why } = judgeDrill(evidence({ ...wrote({ lost: null, unexpected: null }), ...times(70_000) }));
   expect(verdict).toBe('failed');
   expect(why).toMatch(/^patroni writable 70\.0 s after the fault, target 60 s\. .*nobody could read back/);
 });
 
 test('unmet preconditions are the reason for a not-run verdict', () => {
-  expect(judge(evidence({}, { missing: ['etcd3 is missing', 'Sentinel is in TILT.'] }))).toEqual({
+  expect(judgeDrill(evidence({}, { missing: ['etcd3 is missing', 'Sentinel is in TILT.'] }))).toEqual({
     verdict: 'not-run',
     why: 'etcd3 is missing. Sentinel is in TILT.',
     systems: [],

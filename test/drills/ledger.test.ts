@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { keepLedger } from '../../source/drills/ledger.ts';
+import { createLedger } from '../../source/drills/ledger.ts';
 import type { Ledger } from '../../source/systems/kit/drills/types.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 import { accessTo } from '../systems/fake-server.ts';
-import { acked, type FakeMember, fakeMember, fakeStore, never } from './fake-store.ts';
+import { acked, type FakeMember, fakeMember, fakeStore, neverAnswers } from './fake-store.ts';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
@@ -14,18 +14,18 @@ function ledgerOf(
 ): Ledger {
   const names = Object.keys(members);
   const access = names.map((name) => {
-    const way = accessTo(1);
-    return { ...way, member: { ...way.member, name } };
+    const connection = accessTo(1);
+    return { ...connection, member: { ...connection.member, name } };
   });
   const options = { access, run: 'r1', perSecond: 20, deadlineMs: 300, most };
-  return keepLedger({ ...fakeStore(members, spread), ...passes }, options);
+  return createLedger({ ...fakeStore(members, spread), ...passes }, options);
 }
 
-const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
+const advance = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 /** Stops the ledger while advancing the fake timers. */
 async function ended(ledger: Ledger): Promise<void> {
   const stopped = ledger.stop();
-  await pass(300);
+  await advance(300);
   await stopped;
 }
 const outcomesOf = (ledger: Ledger, member: string) =>
@@ -41,13 +41,13 @@ test('the writable member gets one write per tick, and the others get none', asy
   const ended: string[] = [];
   ledger.onEnd(({ id }) => ended.push(id));
   ledger.start();
-  await pass(999);
+  await advance(999);
   await ledger.stop();
   expect(ledger.counts()).toEqual({ attempted: 20, acked: 20, failed: 0, indeterminate: 0 });
   expect(members.b.got).toEqual([]);
   expect(new Set(ledger.attempts().map(({ id }) => id)).size).toBe(20);
   expect(ended).toEqual(ledger.attempts().map(({ id }) => id));
-  await pass(1000);
+  await advance(1000);
   expect(ledger.counts().attempted).toBe(20);
 });
 
@@ -59,7 +59,7 @@ test('an attempt is recorded before it is sent', async () => {
   });
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(60);
+  await advance(60);
   expect(noted).toMatchObject({ id: 'r1-1', member: 'a' });
   await ledger.stop();
 });
@@ -68,13 +68,13 @@ test('a new primary is written to within two ticks', async () => {
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
   ledger.start();
-  await pass(475);
+  await advance(475);
   members.a.claims = new Error('ECONNREFUSED');
   members.a.connections[0]?.kill();
-  await pass(1000);
+  await advance(1000);
   expect(members.b.got).toEqual([]);
   members.b.claims = true;
-  await pass(100);
+  await advance(100);
   expect(members.b.got.length).toBeGreaterThan(0);
   await ledger.stop();
 });
@@ -83,16 +83,16 @@ test('writes to a dead primary count as failed until another member acknowledges
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
   ledger.start();
-  await pass(475);
+  await advance(475);
   members.a.claims = new Error('ECONNREFUSED');
   members.a.connections[0]?.kill();
-  await pass(500);
+  await advance(500);
   expect(outcomesOf(ledger, 'a').slice(-10)).toEqual(Array(10).fill('failed'));
   expect(ledger.attempts().at(-1)?.why).toBe('not sent: ECONNREFUSED');
   members.b.claims = true;
-  await pass(500);
+  await advance(500);
   const before = outcomesOf(ledger, 'a').length;
-  await pass(1000);
+  await advance(1000);
   expect(outcomesOf(ledger, 'a')).toHaveLength(before);
   expect(outcomesOf(ledger, 'b').length).toBeGreaterThan(20);
   await ledger.stop();
@@ -102,15 +102,15 @@ test('a write that times out is indeterminate, and its connection is not reused'
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(10);
-  a.answers = never;
-  await pass(300);
+  await advance(10);
+  a.answers = neverAnswers;
+  await advance(300);
   expect(outcomesOf(ledger, 'a')).toEqual(['acked', null]);
-  await pass(90);
+  await advance(90);
   expect(outcomesOf(ledger, 'a').slice(0, 2)).toEqual(['acked', 'indeterminate']);
   expect(a.connections[0]?.dead).toBe(true);
   a.answers = () => acked;
-  await pass(600);
+  await advance(600);
   expect(outcomesOf(ledger, 'a').at(-1)).toBe('acked');
   await ledger.stop();
 });
@@ -120,9 +120,9 @@ test('a response after the timeout is ignored', async () => {
   const a = fakeMember(true, () => new Promise((resolve) => (answer = resolve)));
   const ledger = ledgerOf({ a }, { most: 1 });
   ledger.start();
-  await pass(400);
+  await advance(400);
   answer(acked);
-  await pass(50);
+  await advance(50);
   expect(ledger.counts()).toEqual({ attempted: 1, acked: 0, failed: 0, indeterminate: 1 });
   await ledger.stop();
 });
@@ -131,10 +131,10 @@ test('an attempt counts as failed if the primary hangs before the write is sent'
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(75);
+  await advance(75);
   a.connections[0]?.kill();
   a.claims = 'hangs';
-  await pass(1000);
+  await advance(1000);
   expect(outcomesOf(ledger, 'a').slice(2, 4)).toEqual(['failed', 'failed']);
   expect(a.got).toHaveLength(2);
   await ended(ledger);
@@ -144,7 +144,7 @@ test('ticks are skipped while an attempt is in progress, and are not made up lat
   const a = fakeMember(true, () => new Promise((resolve) => setTimeout(() => resolve(acked), 120)));
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(990);
+  await advance(990);
   expect(ledger.attempts().length).toBeLessThanOrEqual(7);
   const times = ledger.attempts().map(({ sentAt }) => sentAt);
   for (const [index, at] of times.slice(1).entries()) expect(at - (times[index] ?? 0)).toBeGreaterThanOrEqual(120);
@@ -155,12 +155,12 @@ test('ticks missed during a process stall are not made up', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(500);
+  await advance(500);
   const before = ledger.counts().attempted;
   vi.setSystemTime(Date.now() + 5000);
   const now = performance.now();
   vi.spyOn(performance, 'now').mockImplementation(() => now + 5000);
-  await pass(60);
+  await advance(60);
   vi.mocked(performance.now).mockRestore();
   expect(ledger.counts().attempted - before).toBeLessThanOrEqual(2);
   await ledger.stop();
@@ -170,10 +170,10 @@ test('after a read-only error, the member only gets writability checks', async (
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(120);
+  await advance(120);
   a.answers = () => readOnly;
   a.claims = false;
-  await pass(500);
+  await advance(500);
   expect(outcomesOf(ledger, 'a').filter((outcome) => outcome === 'failed')).toHaveLength(1);
   expect(a.connections.filter(({ dead }) => !dead).length).toBeGreaterThan(0);
   await ledger.stop();
@@ -183,7 +183,7 @@ test('two members that both claim to be primary are both written to', async () =
   const members = { a: fakeMember(true), b: fakeMember(true) };
   const ledger = ledgerOf(members);
   ledger.start();
-  await pass(999);
+  await advance(999);
   expect(members.a.got).toHaveLength(20);
   expect(members.b.got).toHaveLength(20);
   await ledger.stop();
@@ -193,21 +193,21 @@ test('an old primary is written to regardless of its role, including without a t
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(475);
+  await advance(475);
   const before = a.connections.length;
   ledger.insist('a');
   let release: (value: typeof acked) => void = () => undefined;
   const frozen = new Promise<typeof acked>((resolve) => (release = resolve));
   a.answers = () => frozen;
-  await pass(20_000);
-  const patient = ledger.attempts().filter(({ outcome, viaOld }) => viaOld && outcome === null && viaOld);
-  expect(patient.map(({ sentAt }) => Math.round((performance.now() - sentAt) / 1000))).toContain(20);
-  const held = a.got.find(({ id }) => id === patient[0]?.id);
+  await advance(20_000);
+  const pending = ledger.attempts().filter(({ outcome, viaOld }) => viaOld && outcome === null && viaOld);
+  expect(pending.map(({ sentAt }) => Math.round((performance.now() - sentAt) / 1000))).toContain(20);
+  const held = a.got.find(({ id }) => id === pending[0]?.id);
   expect(held?.connection).toBeLessThan(before);
   a.answers = () => acked;
   release(acked);
-  await pass(10);
-  expect(patient[0]).toMatchObject({ outcome: 'acked', viaOld: true });
+  await advance(10);
+  expect(pending[0]).toMatchObject({ outcome: 'acked', viaOld: true });
   await ledger.stop();
 });
 
@@ -215,12 +215,12 @@ test('an old primary that is now a replica still gets write attempts', async () 
   const members = { a: fakeMember(true), b: fakeMember(false) };
   const ledger = ledgerOf(members);
   ledger.start();
-  await pass(475);
+  await advance(475);
   ledger.insist('a');
   members.a.answers = () => readOnly;
   members.a.claims = false;
   members.b.claims = true;
-  await pass(1000);
+  await advance(1000);
   const via = ledger.attempts().filter(({ viaOld, outcome }) => viaOld && outcome === 'failed');
   expect(via.length).toBeGreaterThan(15);
   expect(
@@ -233,10 +233,10 @@ test('an old primary that is now a replica still gets write attempts', async () 
 });
 
 test('the ledger backs off from a primary on which every write hangs, to avoid exhausting its processes', async () => {
-  const a = fakeMember(true, never);
+  const a = fakeMember(true, neverAnswers);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(60_000);
+  await advance(60_000);
   expect(a.got.length).toBeGreaterThan(20);
   expect(a.got.length).toBeLessThan(50);
   await ledger.stop();
@@ -246,15 +246,15 @@ test('stopping waits one timeout for all pending writes, then marks them indeter
   const a = fakeMember(true);
   const ledger = ledgerOf({ a });
   ledger.start();
-  await pass(75);
+  await advance(75);
   ledger.insist('a');
-  a.answers = never;
-  await pass(50);
+  a.answers = neverAnswers;
+  await advance(50);
   const begun = performance.now();
   const stopped = ledger.stop();
-  await pass(301);
+  await advance(301);
   await stopped;
-  within(performance.now() - begun, 301);
+  expectWithinMs(performance.now() - begun, 301);
   expect(ledger.attempts().filter(({ outcome }) => outcome === null)).toEqual([]);
   expect(ledger.counts()).toMatchObject({ acked: 2, failed: 0, indeterminate: 2 });
   ledger.close();
@@ -265,7 +265,7 @@ test('the ledger stops when it reaches its attempt limit', async () => {
   const a = fakeMember(true);
   const ledger = ledgerOf({ a }, { most: 7 });
   ledger.start();
-  await pass(2000);
+  await advance(2000);
   expect(ledger.attempts()).toHaveLength(7);
   expect(vi.getTimerCount()).toBe(0);
 });
@@ -274,7 +274,7 @@ test('if any member accepts writes, the members share the write rate', async () 
   const members = { a: fakeMember(true), b: fakeMember(true), c: fakeMember(true) };
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
-  await pass(3049);
+  await advance(3049);
   expect(ledger.counts()).toMatchObject({ attempted: 60, acked: 60 });
   expect([members.a, members.b, members.c].map(({ got }) => got.length)).toEqual([20, 20, 20]);
   await ledger.stop();
@@ -284,16 +284,16 @@ test('with a shared rate, a dead member costs no ticks and is used again once it
   const members = { a: fakeMember(true), b: fakeMember(true), c: fakeMember(true) };
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
-  await pass(1010);
+  await advance(1010);
   members.b.claims = new Error('ECONNREFUSED');
   members.b.connections.at(-1)?.kill();
-  await pass(3000);
+  await advance(3000);
   const { acked: sum, failed } = ledger.counts();
   expect(failed).toBeLessThanOrEqual(1);
   expect(sum).toBeGreaterThanOrEqual(77);
   members.b.claims = true;
   const before = members.b.got.length;
-  await pass(500);
+  await advance(500);
   expect(members.b.got.length).toBeGreaterThan(before);
   await ledger.stop();
 });
@@ -302,15 +302,15 @@ test('if any member accepts writes, a hanging write does not block the next one'
   const members = { a: fakeMember(true), b: fakeMember(true) };
   const ledger = ledgerOf(members, { spread: true });
   ledger.start();
-  await pass(1010);
+  await advance(1010);
   // Writes sent while there is no leader are never answered, but later ones are.
-  members.a.answers = never;
-  members.b.answers = never;
-  await pass(100);
+  members.a.answers = neverAnswers;
+  members.b.answers = neverAnswers;
+  await advance(100);
   members.a.answers = () => acked;
   members.b.answers = () => acked;
   const again = ledger.counts().acked;
-  await pass(150);
+  await advance(150);
   expect(ledger.counts().acked).toBeGreaterThan(again);
   await ended(ledger);
   expect(ledger.counts().indeterminate).toBe(2);
@@ -324,13 +324,13 @@ describe('through a proxy', () => {
     const a = fakeMember(true);
     const ledger = ledgerOf({ a }, proxy);
     ledger.start();
-    await pass(475);
+    await advance(475);
     a.claims = 'hangs';
     a.connections.at(-1)?.kill();
-    await pass(3050);
+    await advance(3050);
     const before = ledger.counts();
     a.claims = true;
-    await pass(200);
+    await advance(200);
     expect(ledger.counts().acked).toBeGreaterThan(before.acked);
     expect(before.failed).toBeGreaterThan(10); // a client would have seen errors throughout
     await ended(ledger);
@@ -341,15 +341,15 @@ describe('through a proxy', () => {
     const a = fakeMember(true);
     const ledger = ledgerOf({ a }, proxy);
     ledger.start();
-    await pass(475);
+    await advance(475);
     a.answers = () => readOnly;
     a.claims = false;
-    await pass(1000);
+    await advance(1000);
     expect(a.connections.length).toBeGreaterThan(15);
     expect(outcomesOf(ledger, 'a').slice(-15)).toEqual(Array(15).fill('failed'));
     a.answers = () => acked;
     a.claims = true;
-    await pass(100);
+    await advance(100);
     expect(outcomesOf(ledger, 'a').at(-1)).toBe('acked');
     await ledger.stop();
   });
@@ -362,17 +362,17 @@ describe('through a proxy', () => {
       const check = () => new Promise((resolve) => setTimeout(resolve, 250)).then(line.check);
       return { ...line, check };
     };
-    const way = accessTo(1);
-    const access = [{ ...way, member: { ...way.member, name: 'a' } }];
+    const connection = accessTo(1);
+    const access = [{ ...connection, member: { ...connection.member, name: 'a' } }];
     const options = { access, run: 'r1', perSecond: 20, deadlineMs: 1000, most: 1000 };
-    const ledger = keepLedger({ ...store, passes: true, connect }, options);
+    const ledger = createLedger({ ...store, passes: true, connect }, options);
     ledger.start();
-    await pass(3000);
+    await advance(3000);
     expect(a.connections.length).toBeLessThan(5);
     expect(ledger.counts().acked).toBeGreaterThan(40);
     expect(a.connections.filter(({ dead }) => !dead)).toHaveLength(1);
     const stopped = ledger.stop();
-    await pass(1000);
+    await advance(1000);
     await stopped;
   });
 });

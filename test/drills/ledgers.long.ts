@@ -1,14 +1,14 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { cleanLedger, openLedger } from '../../source/drills/ledgers.ts';
-import { tally } from '../../source/drills/report/tally.ts';
+import { tallyWrites } from '../../source/drills/report/tally.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Access, Engine } from '../../source/engine/types.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureStack, eventually, status } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
-type Taker = 'patroni' | 'redis' | 'etcd';
+type WritableSystem = 'patroni' | 'redis' | 'etcd';
 
 let engine: Engine;
 let access: readonly Access[];
@@ -20,13 +20,13 @@ beforeAll(async () => {
   return () => engine.close();
 });
 
-const primaryOf: Readonly<Record<Taker, () => Promise<string>>> = {
+const primaryOf: Readonly<Record<WritableSystem, () => Promise<string>>> = {
   patroni: async () => (await status()).report.patroni?.leader ?? '',
   redis: async () => (await status()).report.redis?.master ?? '',
   etcd: async () => (await status()).report.etcd?.leader ?? '',
 };
 
-const expectedDurability: Readonly<Record<Taker, RegExp>> = {
+const expectedDurability: Readonly<Record<WritableSystem, RegExp>> = {
   patroni: /^synchronous: on, .*patroni\d/,
   redis: /^asynchronous replication; appendfsync everysec; min-replicas-to-write \d$/,
   etcd: /^Raft majority, fsync$/,
@@ -34,7 +34,7 @@ const expectedDurability: Readonly<Record<Taker, RegExp>> = {
 
 /** Returns the output of a command run in a member's container. */
 async function inside(member: string, ...argv: readonly string[]): Promise<string> {
-  const container = access.find((way) => way.member.name === member)?.member.container;
+  const container = access.find((connection) => connection.member.name === member)?.member.container;
   const id = (await engine.list()).find((entry) => entry.container.name === container)?.container.id ?? '';
   const { exitCode, output } = await engine.control.command(id, argv);
   expect(exitCode, output).toBe(0);
@@ -45,10 +45,10 @@ const psql = (member: string, query: string) =>
   inside(member, 'sh', '-c', `PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD exec psql -U postgres -Atc "$1"`, 'sh', query);
 
 /** Queries the system directly for a run's remaining data. Empty if there is none. */
-const leftOf: Readonly<Record<Taker, (run: string, member: string) => Promise<string>>> = {
+const remainingDataOf: Readonly<Record<WritableSystem, (run: string, member: string) => Promise<string>>> = {
   patroni: (run, member) => psql(member, markersSql(`ledger:${run}`)),
   redis: (run, member) => {
-    const password = access.find((way) => way.member.name === member)?.credentials.password ?? '';
+    const password = access.find((connection) => connection.member.name === member)?.credentials.password ?? '';
     return inside(member, 'redis-cli', '--no-auth-warning', '-a', password, '--raw', 'keys', `paws-top:*${run}*`);
   },
   etcd: (run, member) => inside(member, 'etcdctl', 'get', '--prefix', '--keys-only', `paws-top/ledger/${run}`),
@@ -70,19 +70,19 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
 
     const member = await primaryOf[system]();
     const read = await ledger.read(member);
-    const { writes, outageMs } = tally({ attempts: ledger.attempts(), read, injectedAt: null, from, to });
+    const { writes, outageMs } = tallyWrites({ attempts: ledger.attempts(), read, injectedAt: null, from, to });
     expect(writes).toMatchObject({ failed: 0, indeterminate: 0, lost: 0, unexpected: 0, recovered: 0 });
     expect(writes.acked).toBe(writes.attempted);
     expect(writes.acked).toBeLessThanOrEqual((to - from) / 50 + 1);
-    within(outageMs, 500);
+    expectWithinMs(outageMs, 500);
     expect(read.size).toBe(writes.acked);
     const members = new Set(ledger.attempts().map((attempt) => attempt.member));
     expect(members.size).toBe(system === 'etcd' ? 3 : 1);
-    expect(await leftOf[system](run, member)).not.toBe('');
+    expect(await remainingDataOf[system](run, member)).not.toBe('');
 
     await ledger.clean();
     await cleanLedger(system, run, access);
-    expect(await leftOf[system](run, member)).toBe('');
+    expect(await remainingDataOf[system](run, member)).toBe('');
   },
 );
 

@@ -10,13 +10,13 @@ import { tryLock } from '../../source/drills/journal/lock.ts';
 const [, , folder = '', notes = ''] = process.argv;
 process.stdout.write('ready\n');
 await once(process.stdin, 'data');
-for (let stays = 0; stays < 25; await turn()) {
+for (let acquisitions = 0; acquisitions < 25; await turn()) {
   const lock = await tryLock(folder);
   if ('heldBy' in lock) continue;
   appendFileSync(notes, `${process.pid} in\n`);
   await turn();
   appendFileSync(notes, `${process.pid} out\n`);
   await lock.release();
-  stays++;
+  acquisitions++;
 }
 process.exit(0);

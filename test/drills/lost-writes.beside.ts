@@ -1,35 +1,35 @@
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../source/drills/ledgers.ts';
-import { tally } from '../../source/drills/report/tally.ts';
+import { tallyWrites } from '../../source/drills/report/tally.ts';
 import type { Access } from '../../source/engine/types.ts';
-import type { Attempt, Ledger, Measured } from '../../source/systems/kit/drills/types.ts';
+import type { Ledger, MeasuredSystem, WriteAttempt } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { ensureImages, eventually } from '../helpers/stack.ts';
-import { type ThrowAway, throwAwayPostgres, throwAwayRedis } from './throw-away-server.ts';
+import { type ThrowAwayServer, throwAwayPostgres, throwAwayRedis } from './throw-away-server.ts';
 
 beforeAll(ensureImages);
 
-type Way = { readonly system?: Measured; readonly deadlineMs: number };
+type WriteOptions = { readonly system?: MeasuredSystem; readonly deadlineMs: number };
 
-async function writing(
+async function startWriting(
   access: readonly Access[],
   run: string,
-  { system = 'patroni', deadlineMs }: Way,
+  { system = 'patroni', deadlineMs }: WriteOptions,
 ): Promise<Ledger> {
   const ledger = await openLedger(system, { access, run, perSecond: 20, deadlineMs, most: 5000 });
   onTestFinished(() => ledger.close());
   await ledger.open();
   ledger.start();
-  await acksOn(ledger, ledger.counts().acked + 10);
+  await waitForAcks(ledger, ledger.counts().acked + 10);
   return ledger;
 }
 
-const acksOn = (ledger: Ledger, count: number) =>
+const waitForAcks = (ledger: Ledger, count: number) =>
   eventually(() => (ledger.counts().acked >= count ? true : null), 20_000);
-const idsOf = (attempts: readonly Attempt[]) => attempts.map(({ id }) => id).sort();
+const idsOf = (attempts: readonly WriteAttempt[]) => attempts.map(({ id }) => id).sort();
 
 describe('a commit that waits for a standby that never confirms', () => {
-  let postgres: ThrowAway;
+  let postgres: ThrowAwayServer;
   beforeAll(async () => {
     postgres = await throwAwayPostgres('alone');
   });
@@ -57,7 +57,7 @@ describe('a commit that waits for a standby that never confirms', () => {
     ['ended with its session', 'pg_terminate_backend', /terminat/],
   ])('is indeterminate, not acknowledged, when the wait is %s', async (_, call, why) => {
     const run = `${call.replaceAll('_', '')}${Date.now().toString(36)}`;
-    const ledger = await writing([postgres.access], run, { deadlineMs: 8000 });
+    const ledger = await startWriting([postgres.access], run, { deadlineMs: 8000 });
     const from = ledger.attempts()[0]?.sentAt ?? 0;
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
@@ -71,10 +71,16 @@ describe('a commit that waits for a standby that never confirms', () => {
     // No standby confirmed the commit, but PostgreSQL has it locally.
     await oneWaits();
     await waitFor('');
-    await acksOn(ledger, ledger.counts().acked + 5);
+    await waitForAcks(ledger, ledger.counts().acked + 5);
     await ledger.stop();
     const read = await ledger.read('alone');
-    const { writes } = tally({ attempts: ledger.attempts(), read, injectedAt: null, from, to: performance.now() });
+    const { writes } = tallyWrites({
+      attempts: ledger.attempts(),
+      read,
+      injectedAt: null,
+      from,
+      to: performance.now(),
+    });
     expect(read.has(hung.id)).toBe(true);
     expect(writes).toMatchObject({ indeterminate: 1, recovered: 1, lost: 0, unexpected: 0 });
     await ledger.clean();
@@ -82,7 +88,7 @@ describe('a commit that waits for a standby that never confirms', () => {
   });
 
   test('is indeterminate after the ledger’s timeout, which does not cancel it', async () => {
-    const ledger = await writing([postgres.access], 'deadline', { deadlineMs: 500 });
+    const ledger = await startWriting([postgres.access], 'deadline', { deadlineMs: 500 });
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
     await eventually(() => (ledger.counts().indeterminate >= 2 ? true : null), 10_000);
@@ -116,7 +122,7 @@ test('without synchronous replication, writes acknowledged after replication was
     async () => ((await old.ask('select count(*) from pg_stat_replication')) === '1' ? true : null),
     20_000,
   );
-  const ledger = await writing([old.access, standby.access], 'cut', { deadlineMs: 1000 });
+  const ledger = await startWriting([old.access, standby.access], 'cut', { deadlineMs: 1000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
 
   await standby.ask("alter system set primary_conninfo = ''");
@@ -127,7 +133,7 @@ test('without synchronous replication, writes acknowledged after replication was
   );
   const cutAt = performance.now();
   const survived = new Set((await standby.ask(markersSql('ledger:cut'))).split('\n'));
-  await acksOn(ledger, ledger.counts().acked + 30);
+  await waitForAcks(ledger, ledger.counts().acked + 30);
 
   const injectedAt = performance.now();
   await old.kill();
@@ -139,51 +145,51 @@ test('without synchronous replication, writes acknowledged after replication was
   await ledger.stop();
   const to = performance.now();
   const read = await ledger.read('pg2');
-  const told = tally({ attempts: ledger.attempts(), read, injectedAt, from, to });
+  const result = tallyWrites({ attempts: ledger.attempts(), read, injectedAt, from, to });
 
   const ackedByOld = ledger.attempts().filter(({ member, outcome }) => member === 'pg1' && outcome === 'acked');
   expect(survived.size).toBeGreaterThanOrEqual(10);
-  expect(told.lost.map(({ id }) => id).sort()).toEqual(idsOf(ackedByOld.filter(({ id }) => !survived.has(id))));
-  const lost = new Set(told.lost.map(({ id }) => id));
+  expect(result.lost.map(({ id }) => id).sort()).toEqual(idsOf(ackedByOld.filter(({ id }) => !survived.has(id))));
+  const lost = new Set(result.lost.map(({ id }) => id));
   const afterCut = ackedByOld.filter(({ sentAt }) => sentAt >= cutAt);
   expect(afterCut.length).toBeGreaterThanOrEqual(25);
   expect(afterCut.every(({ id }) => lost.has(id))).toBe(true);
-  expect(told.writes).toMatchObject({ lost: told.lost.length, unexpected: 0 });
-  expect(told.lost.every(({ member, ackedAt }) => member === 'pg1' && ackedAt <= to)).toBe(true);
+  expect(result.writes).toMatchObject({ lost: result.lost.length, unexpected: 0 });
+  expect(result.lost.every(({ member, ackedAt }) => member === 'pg1' && ackedAt <= to)).toBe(true);
   // The outage began with the cut, not the kill, because the writes acknowledged in between were lost.
-  expect(told.outageMs).toBeGreaterThan(injectedAt - cutAt);
+  expect(result.outageMs).toBeGreaterThan(injectedAt - cutAt);
 });
 
 test('when a paused primary resumes, it acknowledges only the write that had no timeout', async () => {
   const postgres = await throwAwayPostgres('frozen');
-  const ledger = await writing([postgres.access], 'frozen', { deadlineMs: 1_000 });
+  const ledger = await startWriting([postgres.access], 'frozen', { deadlineMs: 1_000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
   ledger.insist('frozen');
   const acked = ledger.counts().acked;
-  await acksOn(ledger, acked + 5);
+  await waitForAcks(ledger, acked + 5);
   await postgres.pause();
   onTestFinished(() => postgres.unpause().catch(() => undefined)); // in case the test fails before unpausing
   const pausedAt = performance.now();
   await eventually(() => (ledger.counts().failed >= 3 ? true : null), 20_000);
-  const [patient, ...others] = ledger
+  const [pendingWrite, ...others] = ledger
     .attempts()
     .filter(({ outcome, sentAt }) => outcome === null && sentAt < pausedAt + 400);
   expect(others).toEqual([]);
   // One write was sent on the regular connection; later ones could not even connect.
   expect(ledger.counts().indeterminate).toBe(1);
   await postgres.unpause();
-  const zombie = await eventually(() => (patient?.outcome === null ? null : (patient ?? null)), 5000);
+  const zombie = await eventually(() => (pendingWrite?.outcome === null ? null : (pendingWrite ?? null)), 5000);
   expect(zombie).toMatchObject({ outcome: 'acked', viaOld: true });
   expect((zombie.endedAt ?? 0) - zombie.sentAt).toBeGreaterThan(1000);
 
-  await acksOn(ledger, ledger.counts().acked + 5);
+  await waitForAcks(ledger, ledger.counts().acked + 5);
   await ledger.stop();
   const read = await ledger.read('frozen');
-  const told = tally({ attempts: ledger.attempts(), read, injectedAt: pausedAt, from, to: performance.now() });
-  expect(told.writes).toMatchObject({ lost: 0, unexpected: 0, indeterminate: 1 });
-  expect(told.writes.viaOldPrimary.attempted).toBeGreaterThan(5);
-  expect(told.writes.viaOldPrimary.failed).toBeGreaterThanOrEqual(3);
-  expect(told.outageMs).toBeGreaterThan(1000);
+  const result = tallyWrites({ attempts: ledger.attempts(), read, injectedAt: pausedAt, from, to: performance.now() });
+  expect(result.writes).toMatchObject({ lost: 0, unexpected: 0, indeterminate: 1 });
+  expect(result.writes.viaOldPrimary.attempted).toBeGreaterThan(5);
+  expect(result.writes.viaOldPrimary.failed).toBeGreaterThanOrEqual(3);
+  expect(result.outageMs).toBeGreaterThan(1000);
 });
 
 test('in a Redis split brain, writes acknowledged by the old master are reported as lost, by id', async () => {
@@ -193,13 +199,13 @@ test('in a Redis split brain, writes acknowledged by the old master are reported
     async () => (/master_link_status:up/.test(await replica.ask('info', 'replication')) ? true : null),
     20_000,
   );
-  const ledger = await writing([old.access, replica.access], 'two', { system: 'redis', deadlineMs: 1000 });
+  const ledger = await startWriting([old.access, replica.access], 'two', { system: 'redis', deadlineMs: 1000 });
   const from = ledger.attempts()[0]?.sentAt ?? 0;
   ledger.insist('redis1');
 
   const injectedAt = performance.now();
   await replica.ask('replicaof', 'no', 'one');
-  await acksOn(ledger, ledger.counts().acked + 60);
+  await waitForAcks(ledger, ledger.counts().acked + 60);
   const byOld = new Set((await old.ask('smembers', 'paws-top:ledger:two')).split('\n'));
   const byNew = new Set((await replica.ask('smembers', 'paws-top:ledger:two')).split('\n'));
   await old.ask('replicaof', replica.address, '6379');
@@ -211,18 +217,18 @@ test('in a Redis split brain, writes acknowledged by the old master are reported
   const read = await ledger.read('redis2');
   await expect(ledger.read('redis1')).rejects.toThrow('it is not a master');
   const to = performance.now();
-  const told = tally({ attempts: ledger.attempts(), read, injectedAt, from, to });
+  const result = tallyWrites({ attempts: ledger.attempts(), read, injectedAt, from, to });
 
-  const lost = new Set(told.lost.map(({ id }) => id));
+  const lost = new Set(result.lost.map(({ id }) => id));
   expect(lost.size).toBeGreaterThan(20);
   for (const id of byOld) expect(lost.has(id), id).toBe(id !== 'began' && !byNew.has(id));
-  expect(told.lost.every(({ id, member }) => member === 'redis1' && !byNew.has(id))).toBe(true);
-  expect(told.twoPrimariesMs).toBeGreaterThan(1000);
-  expect(told.writes).toMatchObject({ lost: lost.size, unexpected: 0 });
-  expect(told.writes.viaOldPrimary.acked).toBeGreaterThanOrEqual(lost.size);
+  expect(result.lost.every(({ id, member }) => member === 'redis1' && !byNew.has(id))).toBe(true);
+  expect(result.twoPrimariesMs).toBeGreaterThan(1000);
+  expect(result.writes).toMatchObject({ lost: lost.size, unexpected: 0 });
+  expect(result.writes.viaOldPrimary.acked).toBeGreaterThanOrEqual(lost.size);
   // The old master's writes do not count as availability, but the outage is short because the new master took over at
   // once.
-  expect(told.outageMs).toBeLessThan(1500);
+  expect(result.outageMs).toBeLessThan(1500);
   await ledger.clean();
   expect(await replica.ask('exists', 'paws-top:ledger:two')).toBe('0');
 });

@@ -1,6 +1,6 @@
 import { expect, onTestFinished } from 'vitest';
 import { drill, resultOf, startDrill } from '../helpers/drill.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 /** Runs a drill that leaves the old leader alive but unreachable, and checks that a second drill is refused meanwhile. */
 export async function expectReplaced(id: 'patroni-leader-pause' | 'patroni-leader-partition'): Promise<void> {
@@ -22,5 +22,5 @@ export async function expectReplaced(id: 'patroni-leader-pause' | 'patroni-leade
   expect(failed + indeterminate).toBeGreaterThan(0);
   // Commits wait for the unreachable standbys, so only writes already in flight are acknowledged.
   expect(acked).toBeLessThanOrEqual(2);
-  within(phases.writableMs, 28_000);
+  expectWithinMs(phases.writableMs, 28_000);
 }

@@ -4,9 +4,9 @@ import { containerOf, docker, eventually } from '../helpers/stack.ts';
 
 const script = readFileSync(join(import.meta.dirname, 'outsider.sh'), 'utf8');
 /** The address and port of a proxy to write through. */
-type Door = { readonly host: string; readonly port: number };
+type ProxyAddress = { readonly host: string; readonly port: number };
 
-export type Outsider = {
+export type IndependentClient = {
   /** Stops the client and returns the sorted times (epoch ms) of its acknowledged inserts. */
   stop(): Promise<readonly number[]>;
   /** Removes the client's container, whatever its state. */
@@ -14,8 +14,8 @@ export type Outsider = {
 };
 
 /** Starts an independent client in its own container, which writes to PostgreSQL knowing only three addresses and a password. */
-export async function callOutsider(door?: Door): Promise<Outsider> {
-  const name = `paws-top-outsider${door?.port ?? ''}`;
+export async function startIndependentClient(proxy?: ProxyAddress): Promise<IndependentClient> {
+  const name = `paws-top-outsider${proxy?.port ?? ''}`;
   const members = await Promise.all(
     ['patroni1', 'patroni2', 'patroni3'].map(async (service) => (await containerOf(service)).inspect()),
   );
@@ -30,9 +30,9 @@ export async function callOutsider(door?: Door): Promise<Outsider> {
     name,
     Image: 'paws-top/patroni:latest',
     Entrypoint: ['bash', '-c', script, 'outsider.sh'],
-    Cmd: door === undefined ? addresses.map((one) => one?.IPAddress ?? '') : [door.host],
+    Cmd: proxy === undefined ? addresses.map((one) => one?.IPAddress ?? '') : [proxy.host],
     Env: [
-      `PGPORT=${door?.port ?? 5432}`,
+      `PGPORT=${proxy?.port ?? 5432}`,
       `PGUSER=${variables.get('PATRONI_SUPERUSER_USERNAME')}`,
       `PGPASSWORD=${variables.get('PATRONI_SUPERUSER_PASSWORD')}`,
     ],

@@ -1,29 +1,42 @@
 import { describe, expect, test } from 'vitest';
-import { catalogue } from '../../source/drills/catalogue.ts';
+import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { planDrill } from '../../source/drills/plan.ts';
-import { stopsByMs } from '../../source/drills/prediction.ts';
-import type { Break, Facts, Measured, Prediction } from '../../source/systems/kit/drills/types.ts';
+import { writesStopByMs } from '../../source/drills/prediction.ts';
+import type { DrillFacts, FaultInjection, MeasuredSystem, Prediction } from '../../source/systems/kit/drills/types.ts';
 import * as h from '../helpers/snapshots.ts';
-import { drillCalled, facts, planOf, seenAs, seenWith, settingPatroni, settingSentinels } from './seen.ts';
+import {
+  drillById,
+  facts,
+  planOf,
+  stackStateOf,
+  stackStateWith,
+  withPatroniSettings,
+  withSentinelSettings,
+} from './seen.ts';
 
-function predicted(id: string, system: Measured, seen = seenWith(), known: Partial<Facts> = {}): Prediction {
-  const prediction = planOf(id, seen, known).predictions[system];
+function predicted(
+  id: string,
+  system: MeasuredSystem,
+  state = stackStateWith(),
+  known: Partial<DrillFacts> = {},
+): Prediction {
+  const prediction = planOf(id, state, known).predictions[system];
   if (prediction === undefined) throw new Error(`${id} predicts nothing of ${system}`);
   return prediction;
 }
 
 /** Returns the prediction for Patroni when these faults are injected at once. */
-function breaking(breaks: readonly Break[], seen = seenWith()): Prediction {
-  const drill = { ...drillCalled('patroni-leader-kill'), breaks };
-  const prediction = planDrill(drill, seen, facts).predictions.patroni;
+function predictionFor(breaks: readonly FaultInjection[], state = stackStateWith()): Prediction {
+  const drill = { ...drillById('patroni-leader-kill'), breaks };
+  const prediction = planDrill(drill, state, facts).predictions.patroni;
   if (prediction === undefined) throw new Error('nothing is predicted');
   return prediction;
 }
 
-const within = ({ minMs, maxMs }: Prediction, ...times: number[]) => times.filter((ms) => ms < minMs || ms > maxMs);
+const outsideOf = ({ minMs, maxMs }: Prediction, ...times: number[]) => times.filter((ms) => ms < minMs || ms > maxMs);
 
 describe('predictions are narrow and contain the times measured on this stack', () => {
-  test.each<[string, Measured, number[], number]>([
+  test.each<[string, MeasuredSystem, number[], number]>([
     ['patroni-leader-kill', 'patroni', [19_000, 20_600, 22_000], 7000],
     ['patroni-leader-pause', 'patroni', [19_000, 22_000, 24_500], 7000],
     ['patroni-switchover', 'patroni', [1500], 6000],
@@ -32,7 +45,7 @@ describe('predictions are narrow and contain the times measured on this stack', 
     ['etcd-leader-kill', 'etcd', [1000, 2500], 3000],
   ])('%s', (id, system, measured, width) => {
     const prediction = predicted(id, system);
-    expect(within(prediction, ...measured)).toEqual([]);
+    expect(outsideOf(prediction, ...measured)).toEqual([]);
     expect(prediction.maxMs - prediction.minMs).toBeLessThanOrEqual(width);
   });
 });
@@ -49,15 +62,15 @@ test('a prediction explains its reasoning, with numbers', () => {
 
 describe('predictions follow the live configuration', () => {
   test('Patroni: the lease TTL', () => {
-    const slow = seenWith(...settingPatroni({ ttlMs: 30_000, loopWaitMs: 10_000, retryTimeoutMs: 10_000 }));
+    const slow = stackStateWith(...withPatroniSettings({ ttlMs: 30_000, loopWaitMs: 10_000, retryTimeoutMs: 10_000 }));
     expect(predicted('patroni-leader-kill', 'patroni', slow)).toMatchObject({ minMs: 20_500, boundMs: 34_500 });
   });
 
   test('Patroni: the defaults if it reports no settings, with a note about that', () => {
     const unset = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
-      h.claiming('patroni', name, () => ({ settings: null })),
+      h.withMemberStatus('patroni', name, () => ({ settings: null })),
     );
-    const prediction = predicted('patroni-leader-kill', 'patroni', seenWith(...unset));
+    const prediction = predicted('patroni-leader-kill', 'patroni', stackStateWith(...unset));
     expect(prediction).toMatchObject({
       minMs: 20_500,
       why: expect.stringMatching(/^Patroni does not tell its settings/),
@@ -65,7 +78,7 @@ describe('predictions follow the live configuration', () => {
   });
 
   test('the remaining lease time narrows the prediction, unless the lease is about to be renewed', () => {
-    const slow = seenWith(...settingPatroni({ ttlMs: 30_000, loopWaitMs: 10_000 }));
+    const slow = stackStateWith(...withPatroniSettings({ ttlMs: 30_000, loopWaitMs: 10_000 }));
     const left = (leaseLeftMs: number) => {
       const { minMs, boundMs } = predicted('patroni-leader-kill', 'patroni', slow, { leaseLeftMs });
       return [minMs, boundMs];
@@ -76,12 +89,12 @@ describe('predictions follow the live configuration', () => {
   });
 
   test('Redis: down-after', () => {
-    const slow = seenWith(...settingSentinels({ downAfterMs: 30_000 }));
+    const slow = stackStateWith(...withSentinelSettings({ downAfterMs: 30_000 }));
     expect(predicted('redis-master-kill', 'redis', slow)).toMatchObject({ minMs: 30_000, boundMs: 32_200 });
   });
 
   test('etcd: the election timeout', () => {
-    const slow = predicted('etcd-leader-kill', 'etcd', seenWith(), { etcdElectionMs: 5000 });
+    const slow = predicted('etcd-leader-kill', 'etcd', stackStateWith(), { etcdElectionMs: 5000 });
     expect(slow).toMatchObject({ minMs: 4500, boundMs: 10_500 });
   });
 });
@@ -107,29 +120,29 @@ describe('Patroni', () => {
     const never = predicted(
       'patroni-postgres-crash',
       'patroni',
-      seenWith(...settingPatroni({ primaryStartTimeoutMs: 0 })),
+      stackStateWith(...withPatroniSettings({ primaryStartTimeoutMs: 0 })),
     );
     expect(never.why).toMatch(/hands over/);
   });
 
   test('writes continue after losing a replica, a Sentinel or an etcd member', () => {
-    const goesOn = { minMs: 0, maxMs: 0, boundMs: 0 };
-    expect(predicted('patroni-replica-kill', 'patroni')).toMatchObject(goesOn);
-    expect(predicted('etcd-follower-kill', 'patroni')).toMatchObject(goesOn);
-    expect(predicted('etcd-leader-kill', 'patroni')).toMatchObject(goesOn);
-    expect(predicted('sentinel-kill', 'redis')).toMatchObject(goesOn);
+    const noOutage = { minMs: 0, maxMs: 0, boundMs: 0 };
+    expect(predicted('patroni-replica-kill', 'patroni')).toMatchObject(noOutage);
+    expect(predicted('etcd-follower-kill', 'patroni')).toMatchObject(noOutage);
+    expect(predicted('etcd-leader-kill', 'patroni')).toMatchObject(noOutage);
+    expect(predicted('sentinel-kill', 'redis')).toMatchObject(noOutage);
   });
 
   test('commits wait one loop for a killed sync standby, and for a paused one until its lease expires', () => {
     expect(predicted('patroni-standby-kill', 'patroni')).toMatchObject({ minMs: 0, boundMs: 3000 });
-    const frozen = breaking([{ fault: { kind: 'pause' }, target: 'patroni.sync_standby' }]);
+    const frozen = predictionFor([{ fault: { kind: 'pause' }, target: 'patroni.sync_standby' }]);
     expect(frozen).toMatchObject({ minMs: 18_000, boundMs: 23_500 });
   });
 
   test('commits do not wait while a quorum of standbys remains', () => {
     const shape = { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] } as const;
-    const quorum = seenAs(h.healthySnapshot({}, shape));
-    expect(breaking([{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }], quorum)).toMatchObject({
+    const quorum = stackStateOf(h.healthySnapshot({}, shape));
+    expect(predictionFor([{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }], quorum)).toMatchObject({
       maxMs: 0,
       why: '1 standby can still confirm, and commits wait for 1',
     });
@@ -138,42 +151,44 @@ describe('Patroni', () => {
   test('without etcd, writes are blocked until healing, unless failsafe mode is on', () => {
     const lost = predicted('etcd-quorum-loss', 'patroni');
     expect(lost.minMs).toBeGreaterThanOrEqual(25_000);
-    expect(predicted('etcd-quorum-loss', 'patroni', seenWith(...settingPatroni({ failsafe: true }))).maxMs).toBe(0);
+    expect(
+      predicted('etcd-quorum-loss', 'patroni', stackStateWith(...withPatroniSettings({ failsafe: true }))).maxMs,
+    ).toBe(0);
   });
 
   test('a partitioned leader keeps its lease as long as it can reach etcd', () => {
     const cut = (from: 'all' | readonly ['redis'] | readonly ['etcd']) =>
-      breaking([{ fault: { kind: 'partition', from }, target: 'patroni.leader' }]);
+      predictionFor([{ fault: { kind: 'partition', from }, target: 'patroni.leader' }]);
     expect([cut('all').minMs, cut(['etcd']).minMs, cut(['redis']).minMs]).toEqual([18_500, 18_500, 0]);
   });
 });
 
 test('the time by which a quorum loss stops writes is shorter than the hold', () => {
-  expect(stopsByMs('etcd', seenWith())).toBe(1000);
-  expect(stopsByMs('patroni', seenWith())).toBeCloseTo(2000 + 1667 + 4000 + 5000 + 2000, -1);
-  const hold = drillCalled('etcd-quorum-loss').hold;
-  const defaults = seenWith(...settingPatroni({ loopWaitMs: 10_000, retryTimeoutMs: 10_000 }));
+  expect(writesStopByMs('etcd', stackStateWith())).toBe(1000);
+  expect(writesStopByMs('patroni', stackStateWith())).toBeCloseTo(2000 + 1667 + 4000 + 5000 + 2000, -1);
+  const hold = drillById('etcd-quorum-loss').hold;
+  const defaults = stackStateWith(...withPatroniSettings({ loopWaitMs: 10_000, retryTimeoutMs: 10_000 }));
   expect(hold).toEqual({ ms: 30_000 });
-  expect(stopsByMs('patroni', defaults)).toBeLessThan(30_000);
+  expect(writesStopByMs('patroni', defaults)).toBeLessThan(30_000);
 });
 
 test('no prediction exceeds 1.5 times its theoretical bound, in any configuration', () => {
   const wide: string[] = [];
-  let looked = 0;
+  let checked = 0;
   for (const ttlMs of [20_000, 30_000, 60_000]) {
     for (const loopWaitMs of [1000, 2000, 10_000]) {
       for (const downAfterMs of [1000, 2000, 5000, 30_000]) {
         for (const syncMode of ['off', 'on', 'quorum'] as const) {
           const shape = { syncMode, syncStandbys: syncMode === 'off' ? [] : ['patroni1'] };
           const set = [
-            ...settingPatroni({ ttlMs, loopWaitMs, synchronousMode: syncMode }),
-            ...settingSentinels({ downAfterMs }),
+            ...withPatroniSettings({ ttlMs, loopWaitMs, synchronousMode: syncMode }),
+            ...withSentinelSettings({ downAfterMs }),
           ];
-          const seen = seenAs(h.having(h.healthySnapshot({}, shape), ...set));
-          for (const drill of catalogue) {
-            const { predictions } = planDrill(drill, seen, { ...facts, netem: downAfterMs > 2000 });
+          const state = stackStateOf(h.having(h.healthySnapshot({}, shape), ...set));
+          for (const drill of drillCatalogue) {
+            const { predictions } = planDrill(drill, state, { ...facts, netem: downAfterMs > 2000 });
             for (const [system, { minMs, maxMs, boundMs, why }] of Object.entries(predictions)) {
-              looked += 1;
+              checked += 1;
               const fine = minMs >= 0 && minMs <= boundMs && boundMs <= maxMs && maxMs <= 1.5 * boundMs && why !== '';
               if (!fine) wide.push(`${drill.id} ${system}: ${minMs} ${maxMs} ${boundMs} ${why}`);
             }
@@ -183,5 +198,5 @@ test('no prediction exceeds 1.5 times its theoretical bound, in any configuratio
     }
   }
   expect(wide).toEqual([]);
-  expect(looked).toBeGreaterThan(catalogue.length * 100);
+  expect(checked).toBeGreaterThan(drillCatalogue.length * 100);
 });

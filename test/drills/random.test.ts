@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { catalogue } from '../../source/drills/catalogue.ts';
+import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { drawDrills } from '../../source/drills/random.ts';
 
-const draw = (seed: number, steps: number, drills = catalogue) =>
+const draw = (seed: number, steps: number, drills = drillCatalogue) =>
   drawDrills({ seed, steps, drills }).map((drill) => drill.id);
 
 describe('seeded random drills', () => {
@@ -34,7 +34,7 @@ describe('seeded random drills', () => {
   });
 
   test('the order of the input drills does not matter', () => {
-    expect(draw(7, 20, catalogue.toReversed())).toEqual(draw(7, 20));
+    expect(draw(7, 20, drillCatalogue.toReversed())).toEqual(draw(7, 20));
   });
 
   test('another seed gives another list, and a longer list starts with the same drills', () => {
@@ -45,12 +45,12 @@ describe('seeded random drills', () => {
   test('every drill within the tolerance is eventually picked, no other is, and none twice in a row', () => {
     const drawn = draw(1, 2000);
     expect(drawn.filter((id, index) => id === drawn[index - 1])).toEqual([]);
-    const safe = catalogue.filter((drill) => !drill.beyondTolerance).map((drill) => drill.id);
+    const safe = drillCatalogue.filter((drill) => !drill.beyondTolerance).map((drill) => drill.id);
     expect(new Set(drawn)).toEqual(new Set(safe));
   });
 
   test('a single drill is repeated, and no drills give an empty list', () => {
-    expect(draw(7, 3, catalogue.slice(0, 1))).toEqual(Array(3).fill(catalogue[0]?.id));
+    expect(draw(7, 3, drillCatalogue.slice(0, 1))).toEqual(Array(3).fill(drillCatalogue[0]?.id));
     expect(draw(7, 3, [])).toEqual([]);
   });
 });

@@ -1,9 +1,16 @@
 import { expect, test } from 'vitest';
-import { repeated, summary, worst } from '../../source/drills/repeat.ts';
-import { cascade, failed, inconclusive, notRun, patroniLeaderKill, runs } from '../helpers/drill-reports.ts';
+import { combineRuns, summarizeRuns, worstVerdict } from '../../source/drills/repeat.ts';
+import {
+  cascade,
+  failed,
+  inconclusiveReport,
+  notRunReport,
+  patroniLeaderKill,
+  repeatedRunReports,
+} from '../helpers/drill-reports.ts';
 
 test('the summary has the minimum, median and maximum of an odd number of runs', () => {
-  expect(summary(runs)).toMatchObject({
+  expect(summarizeRuns(repeatedRunReports)).toMatchObject({
     runs: 5,
     verdict: 'passed',
     verdicts: { passed: 5, failed: 0 },
@@ -19,17 +26,17 @@ test('the summary has the minimum, median and maximum of an odd number of runs',
 });
 
 test('the median of an even number of runs is the mean of the middle two', () => {
-  expect(summary(runs.slice(0, 4)).systems[0]?.writableMs?.median).toBe((20_648 + 21_004) / 2);
+  expect(summarizeRuns(repeatedRunReports.slice(0, 4)).systems[0]?.writableMs?.median).toBe((20_648 + 21_004) / 2);
 });
 
 test('missing measurements are skipped, and a metric that no run measured is null', () => {
-  const [system] = summary([patroniLeaderKill, inconclusive]).systems;
+  const [system] = summarizeRuns([patroniLeaderKill, inconclusiveReport]).systems;
   expect(system?.outageMs).toMatchObject({ min: 20_701, max: 20_701, of: 1 });
-  expect(summary([inconclusive]).systems[0]?.lost).toBeNull();
+  expect(summarizeRuns([inconclusiveReport]).systems[0]?.lost).toBeNull();
 });
 
 test('each system has its own metrics', () => {
-  expect(summary([cascade]).systems.map(({ system, electedMs }) => [system, electedMs?.of ?? 0])).toEqual([
+  expect(summarizeRuns([cascade]).systems.map(({ system, electedMs }) => [system, electedMs?.of ?? 0])).toEqual([
     ['patroni', 1],
     ['redis', 1],
     ['etcd', 0],
@@ -37,17 +44,17 @@ test('each system has its own metrics', () => {
 });
 
 test('verdicts rank from worst to best as failed, inconclusive, not-run, passed', () => {
-  expect(worst([patroniLeaderKill, inconclusive, failed, notRun])).toBe('failed');
-  expect(worst([patroniLeaderKill, inconclusive, notRun])).toBe('inconclusive');
-  expect(worst([patroniLeaderKill, notRun])).toBe('not-run');
-  expect(worst([])).toBe('not-run');
+  expect(worstVerdict([patroniLeaderKill, inconclusiveReport, failed, notRunReport])).toBe('failed');
+  expect(worstVerdict([patroniLeaderKill, inconclusiveReport, notRunReport])).toBe('inconclusive');
+  expect(worstVerdict([patroniLeaderKill, notRunReport])).toBe('not-run');
+  expect(worstVerdict([])).toBe('not-run');
 });
 
 test('repeated runs serialize to one JSON value that contains the runs unchanged', () => {
-  expect(JSON.parse(JSON.stringify(repeated('patroni-leader-kill', runs)))).toMatchObject({
+  expect(JSON.parse(JSON.stringify(combineRuns('patroni-leader-kill', repeatedRunReports)))).toMatchObject({
     schema: 1,
     drill: 'patroni-leader-kill',
-    runs,
+    runs: repeatedRunReports,
     summary: { runs: 5 },
   });
 });

@@ -2,17 +2,17 @@ import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from 'pg';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { openLedgerThrough } from '../../source/drills/ledgers.ts';
+import { openLedgerThroughProxy } from '../../source/drills/ledgers.ts';
 import { measuredSystems } from '../../source/drills/measured.ts';
-import { tally } from '../../source/drills/report/tally.ts';
+import { tallyWrites } from '../../source/drills/report/tally.ts';
 import type { Access, Engine } from '../../source/engine/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { systems } from '../../source/systems/systems.ts';
 import * as h from '../helpers/snapshots.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 import { accessTo, startServer } from '../systems/fake-server.ts';
 import { startPostgres } from './fake-postgres.ts';
-import { planOf, seenAs } from './seen.ts';
+import { planOf, stackStateOf } from './seen.ts';
 import { turnstile } from './turnstile.ts';
 
 beforeAll(() => {
@@ -21,7 +21,7 @@ beforeAll(() => {
 });
 
 const member = { name: 'turnstile1', container: 'paws-turnstile1-1', aliases: [] };
-const seenWithProxy = () => seenAs({ ...h.healthySnapshot(), turnstile: [member] } as Snapshot);
+const seenWithProxy = () => stackStateOf({ ...h.healthySnapshot(), turnstile: [member] } as Snapshot);
 
 test('a drill that measures a proxy’s backend also measures the proxy, with its added delay', () => {
   expect(measuredSystems()).toEqual(['patroni', 'haproxy', 'pgbouncer', 'turnstile', 'redis', 'etcd']);
@@ -45,7 +45,7 @@ test('no proxy is measured if the drill is about another system or the stack has
 });
 
 /** Runs an independent client that keeps inserting with a short timeout. Returns the times of its successful inserts. */
-async function outsider(port: number, signal: AbortSignal): Promise<readonly number[]> {
+async function runIndependentClient(port: number, signal: AbortSignal): Promise<readonly number[]> {
   const acks: number[] = [];
   const once = async () => {
     const client = new Client({ host: '127.0.0.1', port, user: 'somebody', connectionTimeoutMillis: 900 });
@@ -73,13 +73,13 @@ test('the outage measured through a proxy matches what an independent client see
       return sql.includes(' as writable') ? { row: { writable: 't', written: 't' } } : {};
     });
   const [old, next] = [await serve(), await serve()];
-  let leads: number | null = old.port;
+  let leaderPort: number | null = old.port;
   const proxy = await startServer((socket) => {
-    if (leads === null) return; // accept the connection, but have no backend for it
-    const behind = connect(leads, '127.0.0.1');
-    behind.on('error', () => socket.destroy()).on('close', () => socket.destroy());
-    socket.on('close', () => behind.destroy());
-    socket.pipe(behind).pipe(socket);
+    if (leaderPort === null) return; // accept the connection, but have no backend for it
+    const backend = connect(leaderPort, '127.0.0.1');
+    backend.on('error', () => socket.destroy()).on('close', () => socket.destroy());
+    socket.on('close', () => backend.destroy());
+    socket.pipe(backend).pipe(socket);
   });
   const through = accessTo(proxy.port, 'patroni');
   const access = [
@@ -88,20 +88,20 @@ test('the outage measured through a proxy matches what an independent client see
   ];
   const engine = { list: async () => [{ container: { name: member.container } }] } as unknown as Engine;
   const options = { access, run: 'r1', perSecond: 20, deadlineMs: 1000, most: 1000, engine };
-  const ledger = await openLedgerThrough('turnstile', options);
+  const ledger = await openLedgerThroughProxy('turnstile', options);
   if (ledger === null) throw new Error('no way through');
   onTestFinished(() => ledger.close());
   const stop = new AbortController();
-  const theirs = outsider(proxy.port, stop.signal);
+  const theirs = runIndependentClient(proxy.port, stop.signal);
   await ledger.open();
   const from = performance.now();
   ledger.start();
   await expect.poll(() => ledger.counts().acked).toBeGreaterThan(10);
-  leads = null;
+  leaderPort = null;
   proxy.drop();
   const gone = performance.now();
   await sleep(1600);
-  leads = next.port;
+  leaderPort = next.port;
   const acked = () => ledger.attempts().filter(({ outcome }) => outcome === 'acked');
   const sofar = acked().length;
   await expect.poll(() => acked().length, { timeout: 5000 }).toBeGreaterThan(sofar + 10);
@@ -109,11 +109,17 @@ test('the outage measured through a proxy matches what an independent client see
   stop.abort();
 
   const read = new Set(acked().map(({ id }) => id));
-  const { outageMs } = tally({ attempts: ledger.attempts(), read, injectedAt: gone, from, to: performance.now() });
+  const { outageMs } = tallyWrites({
+    attempts: ledger.attempts(),
+    read,
+    injectedAt: gone,
+    from,
+    to: performance.now(),
+  });
   const acks = (await theirs).toSorted((a, b) => a - b);
   const theirGap = Math.max(...acks.map((at, index) => at - (acks[index - 1] ?? at)));
   expect(theirGap).toBeGreaterThan(1500);
-  within(Math.abs((outageMs ?? 0) - theirGap), 300);
+  expectWithinMs(Math.abs((outageMs ?? 0) - theirGap), 300);
 
   expect(new Set(ledger.attempts().map((attempt) => attempt.member))).toEqual(new Set(['turnstile1']));
 });

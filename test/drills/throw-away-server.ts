@@ -5,7 +5,7 @@ import { docker, eventually } from '../helpers/stack.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
 /** A standalone server from one of the shipped images, without a password. It is removed after the test file. */
-export type ThrowAway = {
+export type ThrowAwayServer = {
   readonly access: Access;
   /** The server's IP address on the engine's default network. */
   readonly address: string;
@@ -16,9 +16,9 @@ export type ThrowAway = {
   unpause(): Promise<void>;
 };
 
-const made = new Set<string>();
+const containerIds = new Set<string>();
 afterAll(async () => {
-  await Promise.all([...made].map((id) => docker.getContainer(id).remove({ force: true, v: true })));
+  await Promise.all([...containerIds].map((id) => docker.getContainer(id).remove({ force: true, v: true })));
 });
 
 const data = '/var/lib/postgresql/throw-away';
@@ -30,19 +30,19 @@ ${postgres}`;
 const standbyOf = (address: string) => `pg_basebackup -R -c fast -D ${data} -h ${address} -U postgres && ${postgres}`;
 
 /** Starts PostgreSQL without Patroni, queried through psql. With `follows`, it is a standby of that server. */
-export function throwAwayPostgres(name: string, follows?: ThrowAway): Promise<ThrowAway> {
+export function throwAwayPostgres(name: string, upstream?: ThrowAwayServer): Promise<ThrowAwayServer> {
   return throwAway(name, {
     system: 'patroni',
     port: 5432,
-    server: ['sh', '-c', follows === undefined ? primary : standbyOf(follows.address)],
+    server: ['sh', '-c', upstream === undefined ? primary : standbyOf(upstream.address)],
     client: ['psql', '-h', '/tmp', '-U', 'postgres', '-Atc'],
     hello: ['select 1'],
   });
 }
 
 /** Starts Redis without Sentinel, queried through redis-cli. With `follows`, it is a replica of that server. */
-export function throwAwayRedis(name: string, follows?: ThrowAway): Promise<ThrowAway> {
-  const replicaOf = follows === undefined ? [] : ['--replicaof', follows.address, '6379'];
+export function throwAwayRedis(name: string, upstream?: ThrowAwayServer): Promise<ThrowAwayServer> {
+  const replicaOf = upstream === undefined ? [] : ['--replicaof', upstream.address, '6379'];
   return throwAway(name, {
     system: 'redis',
     port: 6379,
@@ -60,7 +60,7 @@ type Recipe = {
   readonly hello: readonly string[];
 };
 
-async function throwAway(name: string, { system, port, server, client, hello }: Recipe): Promise<ThrowAway> {
+async function throwAway(name: string, { system, port, server, client, hello }: Recipe): Promise<ThrowAwayServer> {
   const published = await freePort();
   const container = await docker.createContainer({
     Image: `paws-top/${system}`,
@@ -73,7 +73,7 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
       AutoRemove: true,
     },
   });
-  made.add(container.id);
+  containerIds.add(container.id);
   await container.start();
 
   const ask = async (...query: string[]): Promise<string> => {
@@ -82,14 +82,14 @@ async function throwAway(name: string, { system, port, server, client, hello }: 
     return output.trim();
   };
   await eventually(() => ask(...hello), 60_000);
-  const way = accessTo(published, system);
+  const memberAccess = accessTo(published, system);
   const { NetworkSettings } = await container.inspect();
   return {
-    access: { ...way, member: { ...way.member, name } },
+    access: { ...memberAccess, member: { ...memberAccess.member, name } },
     address: NetworkSettings.Networks.bridge?.IPAddress ?? '',
     ask,
     async kill() {
-      made.delete(container.id);
+      containerIds.delete(container.id);
       await container.kill();
     },
     pause: () => container.pause(),

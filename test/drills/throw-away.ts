@@ -56,8 +56,8 @@ const portOf = (name: Name): number => 27_870 + names.indexOf(name);
 const nameOf = (name: string): string => `${network}-${name}`;
 
 /** Starts the containers and returns their IDs by name. Removes leftovers of an interrupted run first. */
-export async function bringUp(): Promise<Record<Name | 'postgres' | 'onHost', string>> {
-  await takeAway();
+export async function startFaultContainers(): Promise<Record<Name | 'postgres' | 'onHost', string>> {
+  await removeFaultContainers();
   await docker.createNetwork({
     Name: network,
     Labels: { [label]: 'faults' },
@@ -84,7 +84,7 @@ export async function bringUp(): Promise<Record<Name | 'postgres' | 'onHost', st
 const postgresForEver = `initdb --no-sync --pgdata /tmp/data >/dev/null
 while :; do postgres -D /tmp/data -c listen_addresses= -c unix_socket_directories=/tmp; sleep 0.2; done`;
 
-export async function takeAway(): Promise<void> {
+export async function removeFaultContainers(): Promise<void> {
   const filters = { label: [`${label}=faults`] };
   const left = await docker.listContainers({ all: true, filters });
   await Promise.all(left.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
@@ -119,10 +119,10 @@ async function run(
 }
 
 /** A persistent connection. `ask` returns the reply, `no answer` after a timeout (default 1 s), or the connection error. */
-export type Line = { ask(question: string, withinMs?: number): Promise<string>; close(): void };
+export type TestConnection = { ask(request: string, withinMs?: number): Promise<string>; close(): void };
 
 /** Connects to a container's published port. With `via` (an address or name), that container relays the connection there. */
-export async function openLine(name: Name, via?: string): Promise<Line | string> {
+export async function openTestConnection(name: Name, via?: string): Promise<TestConnection | string> {
   const socket = connect(portOf(name), '127.0.0.1');
   let text = '';
   socket.on('data', (chunk) => {
@@ -143,9 +143,9 @@ export async function openLine(name: Name, via?: string): Promise<Line | string>
     })().catch(() => (controller.signal.aborted ? 'closed' : 'no answer'));
     return Promise.race([line, failed]).finally(() => controller.abort());
   };
-  const line: Line = {
-    ask(question, withinMs = 1000) {
-      socket.write(`${question}\n`);
+  const line: TestConnection = {
+    ask(request, withinMs = 1000) {
+      socket.write(`${request}\n`);
       return answer(withinMs);
     },
     close: () => socket.destroy(),
@@ -166,11 +166,11 @@ export async function openLine(name: Name, via?: string): Promise<Line | string>
 }
 
 /** Sends one request over a new connection. */
-export async function ask(name: Name, question: string, via?: Name | string, withinMs = 1000): Promise<string> {
-  const line = await openLine(name, via !== undefined && isName(via) ? addressOf(via) : via);
+export async function ask(name: Name, request: string, via?: Name | string, withinMs = 1000): Promise<string> {
+  const line = await openTestConnection(name, via !== undefined && isName(via) ? addressOf(via) : via);
   if (typeof line === 'string') return line;
-  const answer = await line.ask(question, withinMs);
+  const answer = await line.ask(request, withinMs);
   line.close();
   return answer;
 }
-const isName = (word: string): word is Name => (names as readonly string[]).includes(word);
+const isName = (value: string): value is Name => (names as readonly string[]).includes(value);

@@ -1,13 +1,13 @@
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { goesOn, predictionOf, step } from '../../source/systems/kit/drills/prediction-steps.ts';
+import { predictionOf, predictionStep, predictNoDowntime } from '../../source/systems/kit/drills/prediction-steps.ts';
 import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
-import { unseen } from '../systems/find/unseen.ts';
+import { undiscoverable } from '../systems/find/unseen.ts';
 
 /** A fictional proxy in front of Patroni, with the minimum that a proxy system must implement. */
 export const turnstile: System = {
   title: 'Turnstile',
-  find: unseen,
+  find: undiscoverable,
   standsOn: ['patroni'],
   judge: ({ turnstile: members }: Snapshot & { turnstile?: unknown }) =>
     members === undefined ? null : { report: { verdict: 'ok', members: [] }, reasons: [] },
@@ -25,7 +25,10 @@ export const turnstile: System = {
       }),
     predict: (_, behind) =>
       behind.maxMs === 0
-        ? goesOn(behind.why)
-        : predictionOf([step(behind.minMs, behind.boundMs, behind.why), step(0, 3000, 'Turnstile looks every 3 s')]),
+        ? predictNoDowntime(behind.why)
+        : predictionOf([
+            predictionStep(behind.minMs, behind.boundMs, behind.why),
+            predictionStep(0, 3000, 'Turnstile looks every 3 s'),
+          ]),
   },
 };

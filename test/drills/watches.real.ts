@@ -1,49 +1,49 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { monotonicOf, watchInjection } from '../../source/drills/clock.ts';
+import { toMonotonicMs, watchInjection } from '../../source/drills/clock.ts';
 import { openWatches } from '../../source/drills/watches.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Access } from '../../source/engine/types.ts';
 import { openEtcdGateway } from '../../source/systems/etcd/ask/gateway.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
-import { leaseLeft, readLeaderKey, scopeOf } from '../../source/systems/patroni/ask/leader-key.ts';
+import { fetchPatroniScope, readLeaderKey, readLeaderLeaseMs } from '../../source/systems/patroni/ask/leader-key.ts';
 import { containerOf, docker, ensureStack, status } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
-import { collect } from './signals.ts';
+import { expectWithinMs } from '../helpers/within.ts';
+import { collectSignals } from './signals.ts';
 
-let ways: readonly Access[];
+let memberAccess: readonly Access[];
 
 beforeAll(async () => {
   await ensureStack();
   const engine = await connectEngine({ host: null, env: process.env });
-  ways = (await discover(engine, await engine.list(), { project: 'paws' })).access;
+  memberAccess = (await discover(engine, await engine.list(), { project: 'paws' })).access;
   engine.close();
 });
 
 test('watches on a healthy stack open within a second, stay open, and report no failure', async () => {
   // Warm up, so that module loading is not timed.
-  (await openWatches({ access: ways, systems: ['patroni', 'redis', 'etcd'], onSignal: () => {} })).close();
-  const { signals, tell } = collect();
+  (await openWatches({ access: memberAccess, systems: ['patroni', 'redis', 'etcd'], onSignal: () => {} })).close();
+  const { signals, tell } = collectSignals();
   const startedAt = performance.now();
-  const watches = await openWatches({ access: ways, systems: ['patroni', 'redis', 'etcd'], onSignal: tell });
+  const watches = await openWatches({ access: memberAccess, systems: ['patroni', 'redis', 'etcd'], onSignal: tell });
   onTestFinished(watches.close);
-  within(performance.now() - startedAt, 1_000);
+  expectWithinMs(performance.now() - startedAt, 1_000);
   await sleep(4_000); // longer than a Patroni loop and a Sentinel hello interval
   expect(signals.filter(({ kind }) => kind !== 'note')).toEqual([]);
 });
 
 test("Patroni's leader key names the leader that the members report, and its lease does not exceed the ttl", async () => {
-  const etcd = ways.find(({ member }) => member.system === 'etcd');
+  const etcd = memberAccess.find(({ member }) => member.system === 'etcd');
   if (etcd === undefined) throw new Error('no etcd member');
   const gateway = openEtcdGateway(etcd);
   onTestFinished(gateway.close);
-  const key = await readLeaderKey(gateway, await scopeOf(ways, 1_000), 1_000);
+  const key = await readLeaderKey(gateway, await fetchPatroniScope(memberAccess, 1_000), 1_000);
   const { report } = await status();
   expect(key).toMatchObject({ prefix: '/service/paws/', leader: report.patroni?.leader });
   const startedAt = performance.now();
-  const left = await leaseLeft(ways);
-  within(performance.now() - startedAt, 600);
+  const left = await readLeaderLeaseMs(memberAccess);
+  expectWithinMs(performance.now() - startedAt, 600);
   // The 20 s ttl is renewed every loop_wait (2 s); the value is truncated to whole seconds.
   expect(left).toBeGreaterThanOrEqual(15_000);
   expect(left).toBeLessThanOrEqual(20_000);
@@ -61,9 +61,9 @@ test('the time of an engine event is converted to the local monotonic clock', as
   const [since, before] = [Date.now(), performance.now()];
   await sleeper.pause();
   const after = performance.now();
-  const told = await watching.timeOf(sleeper.id, ['pause'], since, 3_000);
-  expect(told).not.toBeNull();
-  const at = monotonicOf(told ?? 0, watching.skewMs());
+  const eventTime = await watching.timeOf(sleeper.id, ['pause'], since, 3_000);
+  expect(eventTime).not.toBeNull();
+  const at = toMonotonicMs(eventTime ?? 0, watching.skewMs());
   expect(at).toBeGreaterThan(before - 3);
   expect(at).toBeLessThan(after + 3);
 });

@@ -1,22 +1,22 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { System } from '../../source/base/topology.ts';
-import { publishedAt, thisMachine } from '../../source/engine/machine.ts';
+import type { SystemName } from '../../source/base/topology.ts';
+import { reachPublishedAt, thisMachine } from '../../source/engine/machine.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { aliasesOf } from '../../source/systems/find/aliases.ts';
 import { type MemberConfig, memberConfig } from '../../source/systems/find/config.ts';
-import { doorOf } from '../../source/systems/find/doors.ts';
+import { resolveListenConfig } from '../../source/systems/find/doors.ts';
 import { endpointOf } from '../../source/systems/find/endpoints.ts';
 import { portOf } from '../../source/systems/find/ports.ts';
-import { patroniFinding } from '../../source/systems/patroni/find.ts';
-import { parseRedisConf, redisFinding } from '../../source/systems/redis/find.ts';
+import { patroniDiscovery } from '../../source/systems/patroni/find.ts';
+import { parseRedisConf, redisDiscovery } from '../../source/systems/redis/find.ts';
 import { systems } from '../../source/systems/systems.ts';
 import { containerWith } from './containers.ts';
 
 const config = (parts: Partial<MemberConfig>): MemberConfig => ({ args: [], env: {}, file: null, ...parts });
-const postgresOf = (read: MemberConfig) => patroniFinding.postgres?.(read);
+const postgresOf = (read: MemberConfig) => patroniDiscovery.postgres?.(read);
 
-test.each<[System, Partial<MemberConfig>, number[], { port: number; tls: boolean }]>([
+test.each<[SystemName, Partial<MemberConfig>, number[], { port: number; tls: boolean }]>([
   ['etcd', {}, [], { port: 2379, tls: false }],
   [
     'etcd',
@@ -47,7 +47,7 @@ test.each<[System, Partial<MemberConfig>, number[], { port: number; tls: boolean
   ['patroni', {}, [5432], { port: 8008, tls: false }],
   ['patroni', { env: { PGPORT: '5431' } }, [5431, 8001], { port: 8001, tls: false }],
 ])('%s with config %j and listening ports %j is queried on the right port', (system, parts, listening, expected) => {
-  expect(doorOf(system, config({ ...parts, listening }))).toMatchObject(expected);
+  expect(resolveListenConfig(system, config({ ...parts, listening }))).toMatchObject(expected);
 });
 
 test.each<[string, number[], number | null]>([
@@ -58,7 +58,7 @@ test.each<[string, number[], number | null]>([
 ])(
   'a Redis with process title %s and listening ports %j gets a port only if it listens externally',
   (title, listening, port) => {
-    expect(doorOf('redis', config({ args: [title], listening }))?.port ?? null).toBe(port);
+    expect(resolveListenConfig('redis', config({ args: [title], listening }))?.port ?? null).toBe(port);
   },
 );
 
@@ -80,7 +80,7 @@ test('the port is parsed from every address format', () => {
   ]);
 });
 
-test.each<[string, System, Partial<MemberConfig>, unknown]>([
+test.each<[string, SystemName, Partial<MemberConfig>, unknown]>([
   [
     'a Redis by command line',
     'redis',
@@ -129,7 +129,7 @@ test.each<[string, System, Partial<MemberConfig>, unknown]>([
     { username: 'u', password: '1234' },
   ],
 ])('finds the credentials of %s', (_, system, parts, expected) => {
-  expect(doorOf(system, config(parts))?.credentials).toEqual(expected);
+  expect(resolveListenConfig(system, config(parts))?.credentials).toEqual(expected);
 });
 
 test.each<[string, Partial<MemberConfig>, [string, string | null]]>([
@@ -175,17 +175,21 @@ test('redis.conf includes are applied in place, including those with wildcards',
     '/etc/redis.d/c.conf.bak': 'port 2',
   };
   const reader = engine(files, { listFolder: async () => ['c.conf.bak', 'b.conf', 'a.conf'] });
-  const loaded = await memberConfig(reader, containerWith({ argv: ['redis-server', '/etc/redis.conf'] }), redisFinding);
-  expect(doorOf('redis', loaded)).toMatchObject({ port: 6381, credentials: { password: 'included' } });
+  const loaded = await memberConfig(
+    reader,
+    containerWith({ argv: ['redis-server', '/etc/redis.conf'] }),
+    redisDiscovery,
+  );
+  expect(resolveListenConfig('redis', loaded)).toMatchObject({ port: 6381, credentials: { password: 'included' } });
 });
 
 test('a password is read from the file that a _FILE variable names', async () => {
   const details = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
-  const loaded = await memberConfig(engine({ '/run/secrets/pw': 'from secret\n' }), details, redisFinding);
-  expect(doorOf('redis', loaded)?.credentials.password).toBe('from secret');
+  const loaded = await memberConfig(engine({ '/run/secrets/pw': 'from secret\n' }), details, redisDiscovery);
+  expect(resolveListenConfig('redis', loaded)?.credentials.password).toBe('from secret');
 });
 
-test.each<[string, System, string[], Record<string, string>, string | null]>([
+test.each<[string, SystemName, string[], Record<string, string>, string | null]>([
   [
     'etcd',
     'etcd',
@@ -236,7 +240,7 @@ test.each<[string, System, string[], Record<string, string>, string | null]>([
     const program = { etcd: 'etcd', patroni: 'patroni' }[system as string] ?? 'redis-server';
     const details = containerWith({ argv: [program, ...args], env });
     const loaded = await memberConfig(engine({ '/a': 'a', '/b': 'b' }), details, systems[system].find);
-    const tls = doorOf(system, loaded)?.tls;
+    const tls = resolveListenConfig(system, loaded)?.tls;
     expect(typeof tls === 'object' ? `${tls.cert}+${tls.key}` : null).toBe(expected);
     expect(tls).not.toBe(false);
   },
@@ -247,26 +251,26 @@ test('the config of an exited container is not reread, so that reporting the exi
   const reader = engine(files);
   const running = containerWith({ argv: ['redis-server'], env: { REDIS_PASSWORD_FILE: '/run/secrets/pw' } });
   const at = (startedAt: number | null) => ({ ...running, container: { ...running.container, startedAt } });
-  await memberConfig(reader, at(1_000), redisFinding);
+  await memberConfig(reader, at(1_000), redisDiscovery);
   files['/run/secrets/pw'] = 'second';
-  expect((await memberConfig(reader, at(null), redisFinding)).env.REDIS_PASSWORD).toBe('first');
-  expect((await memberConfig(reader, at(2_000), redisFinding)).env.REDIS_PASSWORD).toBe('second');
+  expect((await memberConfig(reader, at(null), redisDiscovery)).env.REDIS_PASSWORD).toBe('first');
+  expect((await memberConfig(reader, at(2_000), redisDiscovery)).env.REDIS_PASSWORD).toBe('second');
 });
 
 test('the config file named on the command line is read', async () => {
   const yaml =
     'name: pg1\npostgresql:\n  listen: 0.0.0.0:5444\n  authentication: {superuser: {username: s, password: p}}\n';
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
-  const loaded = await memberConfig(engine({ '/etc/pg.yml': yaml }), details, patroniFinding);
+  const loaded = await memberConfig(engine({ '/etc/pg.yml': yaml }), details, patroniDiscovery);
   expect(postgresOf(loaded)).toMatchObject({ port: 5444, credentials: { password: 'p' } });
   expect(aliasesOf('patroni', details, loaded)).toContain('pg1');
 });
 
 test('an invalid YAML file is treated as missing, so its content cannot leak into an error', async () => {
   const details = containerWith({ argv: ['patroni', '/etc/pg.yml'] });
-  expect((await memberConfig(engine({ '/etc/pg.yml': 'password: "secret\n\tx' }), details, patroniFinding)).file).toBe(
-    null,
-  );
+  expect(
+    (await memberConfig(engine({ '/etc/pg.yml': 'password: "secret\n\tx' }), details, patroniDiscovery)).file,
+  ).toBe(null);
 });
 
 test("an etcd member's aliases include its name flag and advertised hosts", async () => {
@@ -277,7 +281,7 @@ test("an etcd member's aliases include its name flag and advertised hosts", asyn
   ]);
 });
 
-const elsewhere = { local: false, machine: { ...thisMachine(), reach: publishedAt('far.example') } };
+const remoteEngineParts = { local: false, machine: { ...thisMachine(), reach: reachPublishedAt('far.example') } };
 const published = (hostIp: string) => containerWith({ ports: [{ port: 6379, hostIp, hostPort: 7000 }] });
 const onNetwork = (address: string | null, rest = {}) =>
   containerWith({ networks: [{ name: 'n', address, aliases: [] }], ...rest });
@@ -292,13 +296,13 @@ test.each([
 });
 
 test("a port published on a remote machine is reached at that machine's address", async () => {
-  const far = engine({}, elsewhere);
-  expect(await endpointOf(far, published('0.0.0.0'), 6379)).toEqual({
+  const remoteEngine = engine({}, remoteEngineParts);
+  expect(await endpointOf(remoteEngine, published('0.0.0.0'), 6379)).toEqual({
     via: 'published',
     host: 'far.example',
     port: 7000,
   });
-  expect((await endpointOf(far, published('127.0.0.1'), 6379))?.via).toBe('exec');
+  expect((await endpointOf(remoteEngine, published('127.0.0.1'), 6379))?.via).toBe('exec');
 });
 
 test("an unpublished port is reached at the container's address if that is routable", async () => {
@@ -312,7 +316,7 @@ test("an unpublished port is reached at the container's address if that is routa
 });
 
 test('a port is reached through exec if the engine is rootless or remote, or the container has no address', async () => {
-  for (const parts of [{ rootless: true }, elsewhere]) {
+  for (const parts of [{ rootless: true }, remoteEngineParts]) {
     expect(await endpointOf(engine({}, parts), onNetwork('10.0.0.5'), 6379)).toMatchObject({
       via: 'exec',
       host: '127.0.0.1',

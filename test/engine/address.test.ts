@@ -1,16 +1,24 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { candidates, hostsIn, joinHosts, type Surroundings, sshTarget } from '../../source/engine/address.ts';
+import {
+  type EngineSearchContext,
+  engineCandidates,
+  joinHosts,
+  splitHosts,
+  sshTarget,
+} from '../../source/engine/address.ts';
 
-const around = (parts: Partial<Surroundings> & { files?: Record<string, unknown> } = {}): Surroundings => ({
+const searchContext = (
+  parts: Partial<EngineSearchContext> & { files?: Record<string, unknown> } = {},
+): EngineSearchContext => ({
   env: {},
   home: '/home/ann',
   uid: 1000,
   read: (path) => (parts.files?.[path] === undefined ? null : JSON.stringify(parts.files[path])),
   ...parts,
 });
-const found = (host: string | null, surroundings: Surroundings) =>
-  candidates(host, surroundings).map(({ address, source }) => `${source}: ${address}`);
+const found = (host: string | null, surroundings: EngineSearchContext) =>
+  engineCandidates(host, surroundings).map(({ address, source }) => `${source}: ${address}`);
 const digest = (name: string) => createHash('sha256').update(name).digest('hex');
 const contextFiles = (name: string, host: string) => ({
   '/home/ann/.docker/config.json': { currentContext: name },
@@ -18,7 +26,7 @@ const contextFiles = (name: string, host: string) => ({
 });
 
 test('without configuration, the default Docker and Podman sockets are tried in a fixed order', () => {
-  expect(found(null, around({ env: { XDG_RUNTIME_DIR: '/run/user/1000' } }))).toEqual([
+  expect(found(null, searchContext({ env: { XDG_RUNTIME_DIR: '/run/user/1000' } }))).toEqual([
     'usual place: unix:///var/run/docker.sock',
     'usual place: unix:///home/ann/.docker/run/docker.sock',
     'usual place: unix:///run/user/1000/docker.sock',
@@ -28,35 +36,41 @@ test('without configuration, the default Docker and Podman sockets are tried in 
 });
 
 test('without XDG_RUNTIME_DIR, the runtime folder is derived from the user ID', () => {
-  expect(found(null, around())).toContain('usual place: unix:///run/user/1000/podman/podman.sock');
+  expect(found(null, searchContext())).toContain('usual place: unix:///run/user/1000/podman/podman.sock');
 });
 
 test('--host wins over DOCKER_HOST, which wins over a context, and nothing else is tried', () => {
   const files = contextFiles('far', 'tcp://far:2375');
-  expect(found('/x.sock', around({ env: { DOCKER_HOST: 'tcp://a:1' }, files }))).toEqual(['--host: unix:///x.sock']);
-  expect(found(null, around({ env: { DOCKER_HOST: 'tcp://a:1' }, files }))).toEqual(['DOCKER_HOST: tcp://a:1']);
-  expect(found(null, around({ files }))).toEqual(['context far: tcp://far:2375']);
+  expect(found('/x.sock', searchContext({ env: { DOCKER_HOST: 'tcp://a:1' }, files }))).toEqual([
+    '--host: unix:///x.sock',
+  ]);
+  expect(found(null, searchContext({ env: { DOCKER_HOST: 'tcp://a:1' }, files }))).toEqual(['DOCKER_HOST: tcp://a:1']);
+  expect(found(null, searchContext({ files }))).toEqual(['context far: tcp://far:2375']);
 });
 
 test('DOCKER_CONTEXT selects the context, `default` means none, and DOCKER_CONFIG sets the folder', () => {
   const files = { ...contextFiles('far', 'unix:///far.sock'), '/etc/d/config.json': { currentContext: 'default' } };
-  expect(found(null, around({ env: { DOCKER_CONTEXT: 'far' }, files }))).toEqual(['context far: unix:///far.sock']);
-  expect(found(null, around({ env: { DOCKER_CONTEXT: 'default' }, files }))).toHaveLength(5);
-  expect(found(null, around({ env: { DOCKER_CONFIG: '/etc/d' }, files }))).toHaveLength(5);
+  expect(found(null, searchContext({ env: { DOCKER_CONTEXT: 'far' }, files }))).toEqual([
+    'context far: unix:///far.sock',
+  ]);
+  expect(found(null, searchContext({ env: { DOCKER_CONTEXT: 'default' }, files }))).toHaveLength(5);
+  expect(found(null, searchContext({ env: { DOCKER_CONFIG: '/etc/d' }, files }))).toHaveLength(5);
 });
 
 test('the error for a missing context names it', () => {
-  expect(() => candidates(null, around({ env: { DOCKER_CONTEXT: 'gone' } }))).toThrow(/context "gone" does not exist/);
+  expect(() => engineCandidates(null, searchContext({ env: { DOCKER_CONTEXT: 'gone' } }))).toThrow(
+    /context "gone" does not exist/,
+  );
 });
 
 test('TLS is taken from the port, DOCKER_TLS_VERIFY or the context', () => {
-  expect(found('tcp://h:2376', around())).toEqual(['--host: https://h:2376']);
-  expect(found('tcp://h', around({ env: { DOCKER_TLS_VERIFY: '1' } }))).toEqual(['--host: https://h:2376']);
+  expect(found('tcp://h:2376', searchContext())).toEqual(['--host: https://h:2376']);
+  expect(found('tcp://h', searchContext({ env: { DOCKER_TLS_VERIFY: '1' } }))).toEqual(['--host: https://h:2376']);
   const files = {
     ...contextFiles('safe', 'tcp://h:9999'),
     [`/home/ann/.docker/contexts/tls/${digest('safe')}/docker/cert.pem`]: 'x',
   };
-  expect(candidates(null, around({ files }))[0]).toMatchObject({
+  expect(engineCandidates(null, searchContext({ files }))[0]).toMatchObject({
     address: 'https://h:9999',
     certificates: `/home/ann/.docker/contexts/tls/${digest('safe')}/docker`,
   });
@@ -65,7 +79,7 @@ test('TLS is taken from the port, DOCKER_TLS_VERIFY or the context', () => {
 test.each(['', 'ftp://h:1', 'tcp://', 'a b'])(
   '%j is rejected as an address, and the error lists the allowed formats',
   (host) => {
-    expect(() => candidates(host, around())).toThrow(/allowed are unix:/);
+    expect(() => engineCandidates(host, searchContext())).toThrow(/allowed are unix:/);
   },
 );
 
@@ -74,19 +88,19 @@ test.each([
   ['ssh://ann@Far_1:2222/', { login: ['-l', 'ann', '-p', '2222'], host: 'Far_1', socket: null }],
   ['ssh://ann%40corp@[fd00::1]/run/x.sock', { login: ['-l', 'ann@corp'], host: 'fd00::1', socket: '/run/x.sock' }],
 ])('%s is parsed into ssh arguments', (address, target) => {
-  expect(candidates(address, around())).toMatchObject([{ address }]);
+  expect(engineCandidates(address, searchContext())).toMatchObject([{ address }]);
   expect(sshTarget(address)).toEqual(target);
 });
 
 test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999', 'ssh://ann:secret@far'])(
   '%s is rejected with the expected format, without echoing the address',
   (host) => {
-    expect(() => candidates(host, around())).toThrow(/^an engine over ssh is ssh:\S+ without a password$/);
+    expect(() => engineCandidates(host, searchContext())).toThrow(/^an engine over ssh is ssh:\S+ without a password$/);
   },
 );
 
 test('several hosts can be joined and split again, even if a socket path contains a comma', () => {
-  expect(hostsIn(joinHosts(['/a,b.sock', 'h:2375', 'ssh://c', 'ssh://c']))).toEqual([
+  expect(splitHosts(joinHosts(['/a,b.sock', 'h:2375', 'ssh://c', 'ssh://c']))).toEqual([
     'unix:///a,b.sock',
     'tcp://h:2375',
     'ssh://c',
@@ -94,6 +108,6 @@ test('several hosts can be joined and split again, even if a socket path contain
 });
 
 test('the socket of a Podman machine on macOS is among the default sockets', () => {
-  const places = candidates(null, { ...around(), env: { TMPDIR: '/var/folders/ab/cd/T/' } });
+  const places = engineCandidates(null, { ...searchContext(), env: { TMPDIR: '/var/folders/ab/cd/T/' } });
   expect(places.at(-1)?.address).toBe('unix:///var/folders/ab/cd/T/podman/podman-machine-default-api.sock');
 });

@@ -5,17 +5,17 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine, connectFirst } from '../../source/engine/connect.ts';
 import { toStackError } from '../../source/engine/request.ts';
-import { within } from '../helpers/within.ts';
-import { closesMidAnswer, hangs, httpEngine, standard } from './http-engine.ts';
+import { expectWithinMs } from '../helpers/within.ts';
+import { closesMidAnswer, hangs, httpEngine, standardEngineRoutes } from './http-engine.ts';
 
-const refusal = (host: string) =>
+const connectError = (host: string) =>
   connectEngine({ host, env: {} }).then(
     () => expect.fail('it connected'),
     (error: unknown) => error,
   );
 
 test('connects to an engine and reports its version', async () => {
-  const { address } = await httpEngine(standard);
+  const { address } = await httpEngine(standardEngineRoutes);
   const engine = await connectEngine({ host: address, env: {} });
   expect(await engine.version()).toBe('Docker 99.1.2');
   expect(engine).toMatchObject({ address, local: false, rootless: false });
@@ -36,7 +36,7 @@ test('Podman is detected by its components, and rootless mode by its security op
 test('the DOCKER_HOST of the process does not override the requested host', async () => {
   vi.stubEnv('DOCKER_HOST', 'tcp://127.0.0.1:1');
   onTestFinished(() => void vi.unstubAllEnvs());
-  const { address } = await httpEngine(standard);
+  const { address } = await httpEngine(standardEngineRoutes);
   const engine = await connectEngine({ host: address, env: {} });
   await expect(engine.ping()).rejects.toMatchObject({ kind: 'rejected' }); // the fake has no /_ping, so this proves it was reached
   engine.close();
@@ -50,17 +50,21 @@ test('the error for a missing socket names the address and where it was configur
   expect(String(error)).toContain('unix:///nowhere/x.sock from DOCKER_HOST (no such socket)');
 });
 
-const usual = (path: string) => ({ address: `unix://${path}`, source: 'usual place', certificates: null });
+const defaultSocket = (path: string) => ({ address: `unix://${path}`, source: 'usual place', certificates: null });
 
 test('the first of several addresses that responds is used', async () => {
-  const [first, second] = [await httpEngine(standard), await httpEngine(standard)];
-  const engine = await connectFirst([usual('/nowhere/x.sock'), usual(first.path), usual(second.path)]);
+  const [first, second] = [await httpEngine(standardEngineRoutes), await httpEngine(standardEngineRoutes)];
+  const engine = await connectFirst([
+    defaultSocket('/nowhere/x.sock'),
+    defaultSocket(first.path),
+    defaultSocket(second.path),
+  ]);
   expect(engine.address).toBe(first.address);
   engine.close();
 });
 
 test('if no address responds, the error lists them all and gives advice', async () => {
-  await expect(connectFirst([usual('/nowhere/x.sock'), usual('/nowhere/y.sock')])).rejects.toThrow(
+  await expect(connectFirst([defaultSocket('/nowhere/x.sock'), defaultSocket('/nowhere/y.sock')])).rejects.toThrow(
     'answers at unix:///nowhere/x.sock (no such socket), unix:///nowhere/y.sock (no such socket): start Docker or Podman, or name one with --host',
   );
 });
@@ -70,7 +74,10 @@ test('a stale socket is reported as connection refused', async () => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, 'x.sock');
   writeFileSync(path, '');
-  expect(await refusal(path)).toMatchObject({ kind: 'no-engine', message: expect.stringContaining('nobody listens') });
+  expect(await connectError(path)).toMatchObject({
+    kind: 'no-engine',
+    message: expect.stringContaining('nobody listens'),
+  });
 });
 
 test('a server that does not speak HTTP or is not an engine is rejected', async () => {
@@ -78,30 +85,36 @@ test('a server that does not speak HTTP or is not an engine is rejected', async 
   onTestFinished(() => void server.close());
   await new Promise((resolve) => server.once('listening', resolve));
   const { port } = server.address() as { port: number };
-  expect(await refusal(`tcp://127.0.0.1:${port}`)).toMatchObject({
+  expect(await connectError(`tcp://127.0.0.1:${port}`)).toMatchObject({
     kind: 'no-engine',
     message: expect.stringContaining('does not speak HTTP'),
   });
-  const { address } = await httpEngine({ ...standard, '/version': '<html>welcome</html>' });
-  expect(await refusal(address)).toMatchObject({ kind: 'no-engine', message: expect.stringContaining('not JSON') });
+  const { address } = await httpEngine({ ...standardEngineRoutes, '/version': '<html>welcome</html>' });
+  expect(await connectError(address)).toMatchObject({
+    kind: 'no-engine',
+    message: expect.stringContaining('not JSON'),
+  });
 });
 
 test('connecting to a hanging engine times out', async () => {
-  const { address } = await httpEngine({ ...standard, '/version': hangs });
+  const { address } = await httpEngine({ ...standardEngineRoutes, '/version': hangs });
   const startedAt = performance.now();
-  expect(await refusal(address)).toMatchObject({ kind: 'no-engine', message: expect.stringContaining('no answer') });
-  within(performance.now() - startedAt, 4000);
+  expect(await connectError(address)).toMatchObject({
+    kind: 'no-engine',
+    message: expect.stringContaining('no answer'),
+  });
+  expectWithinMs(performance.now() - startedAt, 4000);
 });
 
 test('connecting fails immediately if the engine closes the connection mid-response', async () => {
-  const { address } = await httpEngine({ ...standard, '/version': closesMidAnswer });
+  const { address } = await httpEngine({ ...standardEngineRoutes, '/version': closesMidAnswer });
   const startedAt = performance.now();
-  expect(await refusal(address)).toMatchObject({ message: expect.stringContaining('closed the connection') });
-  within(performance.now() - startedAt, 1000);
+  expect(await connectError(address)).toMatchObject({ message: expect.stringContaining('closed the connection') });
+  expectWithinMs(performance.now() - startedAt, 1000);
 });
 
 test('permission denied on the socket is reported with instructions for getting access', async () => {
-  const { path } = await httpEngine(standard);
+  const { path } = await httpEngine(standardEngineRoutes);
   chmodSync(path, 0);
   // Root ignores permissions, so the test switches to the user `nobody` while connecting.
   const isRoot = process.getuid?.() === 0;
@@ -109,7 +122,7 @@ test('permission denied on the socket is reported with instructions for getting 
     chmodSync(join(path, '..'), 0o755);
     process.seteuid?.(65534);
   }
-  const error = await refusal(path).finally(() => isRoot && process.seteuid?.(0));
+  const error = await connectError(path).finally(() => isRoot && process.seteuid?.(0));
   expect(error).toMatchObject({ kind: 'not-permitted', message: expect.stringContaining('usermod -aG docker $USER') });
 });
 

@@ -4,13 +4,13 @@ import { type RawInspect, toDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 
 /** Loads inspect responses captured from the real stack, with secrets redacted. */
-export function captured(name: 'full' | 'killed'): RawInspect[] {
+export function loadCapturedInspects(name: 'full' | 'killed'): RawInspect[] {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', `${name}.json`);
   return JSON.parse(readFileSync(file, 'utf8')) as RawInspect[];
 }
 
 /** The containers of the healthy full stack. */
-export const fullStack = (): ContainerDetails[] => captured('full').map(toDetails);
+export const fullStack = (): ContainerDetails[] => loadCapturedInspects('full').map(toDetails);
 
 type Parts = Partial<Omit<ContainerDetails, 'container'>> & { container?: Partial<ContainerDetails['container']> };
 

@@ -2,17 +2,19 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
-import type { Control } from '../../source/engine/types.ts';
-import { httpEngine, type Routes, standard } from './http-engine.ts';
+import type { ContainerControl } from '../../source/engine/types.ts';
+import { httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 
-type Asked = { readonly call: string; readonly body: Record<string, unknown> | null };
-type Answer = { readonly code?: number; readonly body?: object | Buffer };
+type RecordedRequest = { readonly call: string; readonly body: Record<string, unknown> | null };
+type FakeResponse = { readonly code?: number; readonly body?: object | Buffer };
 
 /** A fake engine that records requests and returns the given responses; other paths return 404. */
-async function engineWith(answers: Readonly<Record<string, Answer>>): Promise<{ control: Control; asked: Asked[] }> {
-  const asked: Asked[] = [];
+async function engineWith(
+  answers: Readonly<Record<string, FakeResponse>>,
+): Promise<{ control: ContainerControl; asked: RecordedRequest[] }> {
+  const asked: RecordedRequest[] = [];
   const route =
-    ({ code = 200, body }: Answer) =>
+    ({ code = 200, body }: FakeResponse) =>
     async (request: IncomingMessage, response: ServerResponse) => {
       const hasBody = request.headers['content-type'] === 'application/json';
       asked.push({ call: `${request.method} ${request.url}`, body: hasBody ? ((await json(request)) as never) : null });
@@ -20,13 +22,13 @@ async function engineWith(answers: Readonly<Record<string, Answer>>): Promise<{ 
       response.end(Buffer.isBuffer(body) ? body : body === undefined ? '' : JSON.stringify(body));
     };
   const routes: Routes = Object.fromEntries(Object.entries(answers).map(([path, answer]) => [path, route(answer)]));
-  const { address } = await httpEngine({ ...standard, ...routes });
+  const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
   const engine = await connectEngine({ host: address, env: {} });
   onTestFinished(() => engine.close());
   return { control: engine.control, asked };
 }
-const calls = (asked: readonly Asked[]) => asked.map(({ call }) => call);
-const refusal = (code: number, message: string): Answer => ({ code, body: { message } });
+const calls = (asked: readonly RecordedRequest[]) => asked.map(({ call }) => call);
+const errorResponse = (code: number, message: string): FakeResponse => ({ code, body: { message } });
 
 function frames(...parts: readonly (readonly [number, string])[]): Buffer {
   return Buffer.concat(
@@ -70,11 +72,11 @@ test.each([
   [500, 'something broke', 'rejected'],
   [404, 'No such container: c1', 'rejected'],
 ] as const)('%i "%s" is %s', async (code, message, kind) => {
-  const { control } = await engineWith({ '/containers/c1/unpause': refusal(code, message) });
+  const { control } = await engineWith({ '/containers/c1/unpause': errorResponse(code, message) });
   await expect(control.unpause('c1')).rejects.toMatchObject({ kind });
 });
 
-const place = { network: 'a net', ipv4: '10.0.0.2', ipv6: 'fd00::2', aliases: ['db'], links: ['other:o'] };
+const attachment = { network: 'a net', ipv4: '10.0.0.2', ipv6: 'fd00::2', aliases: ['db'], links: ['other:o'] };
 
 test('network attachments are returned as configured, without the aliases that the engine adds', async () => {
   const endpoint = {
@@ -92,7 +94,7 @@ test('network attachments are returned as configured, without the aliases that t
     '/containers/c1/json': { body: { Id: '0123456789abcdef', NetworkSettings: { Networks } } },
   });
   expect(await control.networksOf('c1')).toEqual([
-    place,
+    attachment,
     { network: 'auto', ipv4: null, ipv6: null, aliases: [], links: [] },
   ]);
 });
@@ -100,8 +102,8 @@ test('network attachments are returned as configured, without the aliases that t
 test('reconnecting restores static settings and lets the engine assign the rest', async () => {
   const { control, asked } = await engineWith({ '/networks/a%20net/connect': {}, '/networks/a%20net/disconnect': {} });
   await control.disconnect('c1', 'a net');
-  await control.connect('c1', place);
-  await control.connect('c1', { ...place, ipv4: null, ipv6: null, aliases: [], links: [] });
+  await control.connect('c1', attachment);
+  await control.connect('c1', { ...attachment, ipv4: null, ipv6: null, aliases: [], links: [] });
   expect(asked.map(({ body }) => body)).toEqual([
     { Container: 'c1', Force: false },
     {
@@ -122,7 +124,7 @@ const helperAnswers = {
   '/containers/h1/attach': { body: frames([1, 'out '], [2, 'err']) },
   '/containers/h1/wait': { body: { StatusCode: 3 } },
   '/containers/h1/start': { code: 204 },
-  '/containers/h1': refusal(404, 'gone'),
+  '/containers/h1': errorResponse(404, 'gone'),
   '/containers/json': { body: [] },
 };
 
@@ -148,7 +150,7 @@ test('a helper may change only the network of the target container', async () =>
 test('a helper that cannot be started is removed', async () => {
   const { control, asked } = await engineWith({
     ...helperAnswers,
-    '/containers/h1/start': refusal(409, 'cannot join network of a non running container: c1'),
+    '/containers/h1/start': errorResponse(409, 'cannot join network of a non running container: c1'),
   });
   await expect(control.runBeside('c1', helper)).rejects.toMatchObject({ kind: 'not-running' });
   expect(calls(asked)).toContain('DELETE /containers/h1?force=true&v=true');
@@ -185,6 +187,6 @@ test('a command in a container returns stdout, stderr and the exit code', async 
 });
 
 test('a command in a paused container does not run', async () => {
-  const { control } = await engineWith({ '/containers/c1/exec': refusal(409, 'Container c1 is paused') });
+  const { control } = await engineWith({ '/containers/c1/exec': errorResponse(409, 'Container c1 is paused') });
   await expect(control.command('c1', ['id'])).rejects.toMatchObject({ kind: 'not-running' });
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { toDetails } from '../../source/engine/details.ts';
-import { captured, fullStack } from './containers.ts';
+import { fullStack, loadCapturedInspects } from './containers.ts';
 
 const compose = { 'com.docker.compose.project': 'shop', 'com.docker.compose.service': 'cache' };
 
@@ -20,7 +20,7 @@ test('parses a running member of the stack', () => {
 });
 
 test('a killed container keeps its configured port and static address, and has an exit code', () => {
-  expect(captured('killed').map(toDetails)[0]).toMatchObject({
+  expect(loadCapturedInspects('killed').map(toDetails)[0]).toMatchObject({
     container: { name: 'paws-redis1-1', state: 'exited', exitCode: 137, startedAt: null },
     pid: null,
     ports: [{ port: 6379, hostIp: '127.0.0.1', hostPort: 6379 }],

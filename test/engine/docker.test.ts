@@ -2,11 +2,11 @@ import type { ServerResponse } from 'node:http';
 import { expect, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine, EngineEvent } from '../../source/engine/types.ts';
-import { captured } from './containers.ts';
-import { closesMidAnswer, hangs, httpEngine, type Routes, standard } from './http-engine.ts';
+import { loadCapturedInspects } from './containers.ts';
+import { closesMidAnswer, hangs, httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
-  const { address } = await httpEngine({ ...standard, ...routes });
+  const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
   return connectEngine({ host: address, env: {} });
 }
 
@@ -30,7 +30,7 @@ test('a container that vanishes between list and inspect is left out', async () 
 });
 
 test('lists the stack from captured engine responses', async () => {
-  const raw = captured('full');
+  const raw = loadCapturedInspects('full');
   const routes = Object.fromEntries(raw.map((answer) => [`/containers/${answer.Id}/json`, answer]));
   const engine = await connected({ '/containers/json': raw.map(({ Id }) => ({ Id, Names: null })), ...routes });
   const etcd = (await engine.list()).find(({ container }) => container.service === 'etcd2');
@@ -51,7 +51,7 @@ test('a response that is not a list and a truncated response are reported as dif
 });
 
 test('ping times out if the engine hangs', async () => {
-  const routes: Record<string, unknown> = { ...standard, '/_ping': 'OK' };
+  const routes: Record<string, unknown> = { ...standardEngineRoutes, '/_ping': 'OK' };
   const engine = await connectEngine({ host: (await httpEngine(routes)).address, env: {} });
   routes['/_ping'] = hangs;
   await expect(engine.ping()).rejects.toMatchObject({ kind: 'timeout' });
@@ -110,14 +110,14 @@ test('events are parsed however the stream is chunked, and the end of the stream
       response.end();
     },
   });
-  const seen: EngineEvent[] = [];
+  const received: EngineEvent[] = [];
   let opened = 0;
   const reading = (async () => {
-    for await (const one of engine.events(new AbortController().signal, () => opened++)) seen.push(one);
+    for await (const one of engine.events(new AbortController().signal, () => opened++)) received.push(one);
   })();
   await expect(reading).rejects.toMatchObject({ kind: 'closed', message: 'the event stream of the engine was lost' });
   expect(opened).toBe(1);
-  expect(seen.map(({ name, action, at }) => [name, action, at])).toEqual([
+  expect(received.map(({ name, action, at }) => [name, action, at])).toEqual([
     ['n-a', 'kill', 1500],
     ['n-ü', 'die', 1500],
   ]);
@@ -166,11 +166,11 @@ test('usage is fetched from the engine if the containers are remote', async () =
 });
 
 test('past events between two times are fetched from the engine', async () => {
-  let asked = new URLSearchParams();
+  let query = new URLSearchParams();
   const die = { Type: 'container', Action: 'die', Actor: { ID: 'a', Attributes: { name: 'one', exitCode: '137' } } };
   const engine = await connected({
     '/events': (request: { url: string }, response: { end(text: string): void }) => {
-      asked = new URL(request.url, 'http://engine').searchParams;
+      query = new URL(request.url, 'http://engine').searchParams;
       const lines = [
         { ...die, timeNano: 1_795_492_703_274_747_100 },
         { ...die, Action: 'exec_start: x' },
@@ -181,6 +181,6 @@ test('past events between two times are fetched from the engine', async () => {
   const events = await engine.happened(1_795_492_000_500, 1_795_492_800_000);
   expect(events).toMatchObject([{ containerId: 'a', name: 'one', action: 'die', attributes: { exitCode: '137' } }]);
   expect(events[0]?.at).toBeCloseTo(1_795_492_703_274.747, 1);
-  expect([asked.get('since'), asked.get('until')]).toEqual(['1795492000.500', '1795492800.000']);
+  expect([query.get('since'), query.get('until')]).toEqual(['1795492000.500', '1795492800.000']);
   engine.close();
 });

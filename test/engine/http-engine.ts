@@ -8,7 +8,7 @@ import { onTestFinished } from 'vitest';
 type Route = unknown | ((request: IncomingMessage, response: ServerResponse) => void);
 export type Routes = Readonly<Record<string, Route>>;
 
-export const standard: Routes = {
+export const standardEngineRoutes: Routes = {
   '/version': { Version: '99.1.2', Components: [{ Name: 'Engine' }] },
   '/info': { Name: 'elsewhere', SecurityOptions: null },
 };

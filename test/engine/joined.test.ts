@@ -2,13 +2,13 @@ import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
-import { httpEngine, standard } from './http-engine.ts';
+import { httpEngine, standardEngineRoutes } from './http-engine.ts';
 
 async function host(Name: string) {
   const Id = randomUUID();
   const killed: string[] = [];
   const { address, server } = await httpEngine({
-    ...standard,
+    ...standardEngineRoutes,
     '/info': { Name },
     '/containers/json': [{ Id }],
     [`/containers/${Id}/json`]: { Id, Name: '/etcd', State: { Status: 'running' } },

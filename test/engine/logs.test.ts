@@ -6,10 +6,10 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { isNotFound } from '../../source/engine/request.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import { closesMidAnswer, httpEngine, type Routes, standard } from './http-engine.ts';
+import { closesMidAnswer, httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
-  const { address } = await httpEngine({ ...standard, ...routes });
+  const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
   const engine = await connectEngine({ host: address, env: {} });
   onTestFinished(() => engine.close());
   return engine;
@@ -19,11 +19,11 @@ const never = new AbortController().signal;
 const inspected = (Tty: boolean, id = 'a') => ({ [`/containers/${id}/json`]: { Id: id, Config: { Tty } } });
 
 test('logs are requested with both streams, timestamps and the given range', async () => {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const engine = await connected({
     ...inspected(false),
     '/containers/a/logs': (request: { url: string }, response: ServerResponse) => {
-      asked.push(request.url);
+      requests.push(request.url);
       response.end('bytes');
     },
   });
@@ -39,7 +39,7 @@ test('logs are requested with both streams, timestamps and the given range', asy
     });
   }
   const path = '/containers/a/logs?stdout=1&stderr=1&timestamps=1';
-  expect(asked).toEqual([`${path}&follow=1&tail=10`, `${path}&since=1.000000002&until=3.000000004&follow=0`]);
+  expect(requests).toEqual([`${path}&follow=1&tail=10`, `${path}&since=1.000000002&until=3.000000004&follow=0`]);
 });
 
 test('a log with a TTY is unframed, and Podman is detected by a response header', async () => {
@@ -108,9 +108,9 @@ test('a large log arrives intact, with backpressure while it is not being read',
   const { stream } = await engine.logs('a', { follow: true }, never);
   let before = -1;
   await vi.waitFor(() => {
-    const stands = sent === before;
+    const isStalled = sent === before;
     before = sent;
-    expect(stands).toBe(true);
+    expect(isStalled).toBe(true);
   });
   expect(sent).toBeLessThan(1024 * 1024);
   const hash = (bytes: Uint8Array) => createHash('sha256').update(bytes).digest('hex');

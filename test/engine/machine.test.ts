@@ -5,12 +5,15 @@ import { hostname } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { clientEnvironment } from '../../source/engine/client.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
-import { farSideIn } from '../../source/engine/ssh/far-side.ts';
+import { parseRemoteHostInfo } from '../../source/engine/ssh/far-side.ts';
 import type { Engine } from '../../source/engine/types.ts';
-import { httpEngine, type Routes, standard } from './http-engine.ts';
+import { httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
-  const engine = await connectEngine({ host: (await httpEngine({ ...standard, ...routes })).address, env: {} });
+  const engine = await connectEngine({
+    host: (await httpEngine({ ...standardEngineRoutes, ...routes })).address,
+    env: {},
+  });
   onTestFinished(engine.close);
   return engine;
 }
@@ -45,7 +48,7 @@ test('an engine that answers its ping gets a longer timeout for its version', as
 });
 
 test("connecting is retried if a forwarder's backlog is full", async () => {
-  const { path } = await httpEngine({ ...standard, '/_ping': 'OK' });
+  const { path } = await httpEngine({ ...standardEngineRoutes, '/_ping': 'OK' });
   const forward = `net.createServer((near) => stream.pipeline(near, net.connect('${path}'), near, () => {}))
     .listen({ path: '${path}.near', backlog: 1 }, () => console.log('ready'))`;
   const forwarder = spawn(process.execPath, ['--eval', forward]);
@@ -54,9 +57,9 @@ test("connecting is retried if a forwarder's backlog is full", async () => {
   const engine = await connectEngine({ host: `${path}.near`, env: {} });
   onTestFinished(engine.close);
   forwarder.kill('SIGSTOP');
-  const asked = Promise.all(Array.from({ length: 10 }, () => engine.inspect('none')));
+  const requests = Promise.all(Array.from({ length: 10 }, () => engine.inspect('none')));
   setImmediate(() => forwarder.kill('SIGCONT'));
-  expect(await asked).toEqual(Array(10).fill(null));
+  expect(await requests).toEqual(Array(10).fill(null));
 });
 
 test('TLS settings are translated to the environment variables of the docker CLI', async () => {
@@ -72,7 +75,7 @@ test('TLS settings are translated to the environment variables of the docker CLI
 test('the socket, port and machine addresses are parsed from ssh output, ignoring other text', () => {
   const output = `Welcome!\nclosed /var/run/docker.sock\nsocket /run/user/1000/podman/podman.sock\nport 2222
 2: eth0    inet 10.0.0.2/24 scope global eth0\n3: docker0    inet 172.17.0.1/16 brd\n2: eth0    inet6 fd00::2/64 scope global`;
-  expect(farSideIn(output)).toEqual({
+  expect(parseRemoteHostInfo(output)).toEqual({
     socket: '/run/user/1000/podman/podman.sock',
     closed: '/var/run/docker.sock',
     port: 2222,

@@ -6,15 +6,15 @@ import { composeDir } from '../../source/engine/compose/compose-dir.ts';
 import { contextHash } from '../../source/engine/compose/images-context.ts';
 import { toDetails } from '../../source/engine/details.ts';
 import { ensureNettools } from '../../source/engine/nettools.ts';
-import type { Run, RunOptions } from '../../source/engine/run.ts';
+import type { RunSubprocess, SubprocessOptions } from '../../source/engine/run.ts';
 import { chooseStack } from '../../source/systems/find/choose.ts';
 
 const image = 'paws-top/nettools:latest';
 
 /** Runs `ensureNettools` with fake programs that record calls. `label` is the existing image's label; null for no image. */
 async function ensured(world: { label: string | null; compose: boolean; fails?: boolean }) {
-  const builds: { line: string; options: RunOptions }[] = [];
-  const run: Run = async (argv, options = {}) => {
+  const builds: { line: string; options: SubprocessOptions }[] = [];
+  const run: RunSubprocess = async (argv, options = {}) => {
     const line = argv.join(' ');
     const answer = (exitCode: number, stdout = '', stderr = '') => ({ exitCode, stdout, stderr });
     if (line.includes('compose version')) return world.compose ? answer(0, '2.26.1') : answer(1);
@@ -31,7 +31,7 @@ async function ensured(world: { label: string | null; compose: boolean; fails?: 
   const home = mkdtempSync(join(tmpdir(), 'paws-top-nettools-'));
   onTestFinished(() => rmSync(home, { recursive: true }));
   const steps: string[] = [];
-  const tools = { run, cli: ((argv, options) => run(['docker', ...argv], options)) as Run };
+  const tools = { run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
   const env = { XDG_STATE_HOME: home };
   await ensureNettools({
     engine: { clientEnvironment: async () => ({}) },

@@ -1,5 +1,5 @@
 /** Passwords with characters that are special in a shell, a compose file or an env file. */
-export const odd = [
+export const oddPasswords = [
   'a$b',
   'a #b',
   '#a',

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lastingStack } from '../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 
 // A typical third-party stack, whose database settings exist only in Patroni's config file.
 
@@ -28,7 +28,7 @@ postgresql:
   authentication: { superuser: { username: boss, password: hidden1 }, replication: { username: rep, password: hidden2 } }
 `;
 
-const stack = lastingStack('patroni-file', { 'compose.yaml': composeFile, 'patroni.yml': patroniFile });
+const stack = foreignStackForFile('patroni-file', { 'compose.yaml': composeFile, 'patroni.yml': patroniFile });
 
 test("the built CLI reads the ports and password from Patroni's config file", async () => {
   const report = await stack.told(

@@ -6,19 +6,19 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { isSameUser } from '../../source/engine/listeners/same-user.ts';
-import { lineTo } from '../../source/engine/ssh/line.ts';
+import { getSshConnection } from '../../source/engine/ssh/line.ts';
 import { tunnelTo } from '../../source/engine/tunnel.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { endpointOf } from '../../source/systems/find/endpoints.ts';
 import { graphsOf } from '../../source/systems/find/graphs.ts';
 import { runCli } from '../helpers/cli.ts';
-import { lastingStack } from '../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { ensureDebianPackages } from '../helpers/programs.ts';
 import { eventually } from '../helpers/stack.ts';
 import { startSshd } from './elsewhere/sshd.ts';
 
 const project = 'private-tunnels';
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:
   redis:
@@ -43,7 +43,7 @@ beforeAll(async () => {
 afterAll(async () => {
   local?.close();
   remote?.close();
-  (await lineTo(sshd.address, sshd.env).open()).master.tether?.destroy();
+  (await getSshConnection(sshd.address, sshd.env).open()).master.tether?.destroy();
   sshd.stop();
 });
 
@@ -56,7 +56,7 @@ const sendAs = (uid: number, port: number, line: string): Promise<string> =>
     );
   });
 
-async function sendOurselves(port: number, command: string, ...args: string[]): Promise<unknown> {
+async function sendFromThisProcess(port: number, command: string, ...args: string[]): Promise<unknown> {
   const client = new Redis({ host: '127.0.0.1', port, retryStrategy: null });
   return client.call(command, ...args).finally(() => client.disconnect());
 }
@@ -79,15 +79,15 @@ test.each([
   const uids = [otherUser, ownUser, otherUser, otherUser];
   const [others, own] = await Promise.all([
     Promise.all(uids.map((uid) => sendAs(uid, port, `SET reached ${uid}`))),
-    Promise.all(uids.map(() => sendOurselves(port, 'PING'))),
+    Promise.all(uids.map(() => sendFromThisProcess(port, 'PING'))),
   ]);
   expect(others).toEqual(uids.map(() => 'connected'));
   expect(own).toEqual(uids.map(() => 'PONG'));
-  expect(await sendOurselves(port, 'GET', 'reached')).toBeNull();
+  expect(await sendFromThisProcess(port, 'GET', 'reached')).toBeNull();
 });
 
 test("another user cannot enter the directory of ssh's sockets", async () => {
-  const { master } = await lineTo(sshd.address, sshd.env).open();
+  const { master } = await getSshConnection(sshd.address, sshd.env).open();
   const [code] = await once(
     execFile('/usr/bin/test', ['-x', master.folder], { uid: otherUser, gid: otherUser }),
     'exit',
@@ -103,22 +103,22 @@ test('status reaches a member over ssh', async () => {
 });
 
 test('a forward keeps its port while ssh is down, and works after the next login', async () => {
-  const line = lineTo(sshd.address, sshd.env);
+  const line = getSshConnection(sshd.address, sshd.env);
   const port = await forwardedPort();
-  const held = connect(port, '127.0.0.1').resume();
-  held.write('PING\r\n');
-  await once(held, 'data');
+  const openConnection = connect(port, '127.0.0.1').resume();
+  openConnection.write('PING\r\n');
+  await once(openConnection, 'data');
   (await line.open()).master.tether?.destroy();
-  await once(held, 'close');
+  await once(openConnection, 'close');
   expect(await text(connect(port, '127.0.0.1')).catch(({ code }) => code)).toMatch(/^(ECONNRESET)?$/);
   await eventually(() => line.open(), 30_000);
-  expect([await sendOurselves(port, 'PING'), await forwardedPort()]).toEqual(['PONG', port]);
+  expect([await sendFromThisProcess(port, 'PING'), await forwardedPort()]).toEqual(['PONG', port]);
 });
 
 test('a large reply arrives intact even if the server closes immediately after it', async () => {
   const size = 16 * 2 ** 20;
   const target = await listen((socket) => socket.end(Buffer.alloc(size)));
-  const port = await lineTo(sshd.address, sshd.env).forward('127.0.0.1', target);
+  const port = await getSshConnection(sshd.address, sshd.env).forward('127.0.0.1', target);
   expect((await buffer(connect(port, '127.0.0.1'))).length).toBe(size);
 });
 

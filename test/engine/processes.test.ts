@@ -1,17 +1,17 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
-import { environmentOf, listeners, processesBelow, toProcesses } from '../../source/engine/processes.ts';
-import type { Control, Engine } from '../../source/engine/types.ts';
+import { environmentOf, parseListeningPorts, readProcessTree, toProcesses } from '../../source/engine/processes.ts';
+import type { ContainerControl, Engine } from '../../source/engine/types.ts';
 import { noControl } from '../helpers/fake-control.ts';
 
 test("the engine's process table is parsed by column title", () => {
-  const answer = {
+  const response = {
     Titles: ['PID', 'UID', 'GID', 'COMMAND'],
     Processes: [['345', '5432', '999', '/usr/bin/python3 /usr/bin/patroni /patroni.yml']],
   };
   const patroni = { owner: '5432:999', argv: ['/usr/bin/python3', '/usr/bin/patroni', '/patroni.yml'] };
-  expect(toProcesses(answer)).toEqual([patroni]);
+  expect(toProcesses(response)).toEqual([patroni]);
   expect(toProcesses({ Titles: null, Processes: null })).toEqual([]);
 });
 
@@ -22,12 +22,12 @@ test('local processes are read from /proc without querying the engine', async ()
   onTestFinished(() => void parent.kill());
   await once(parent.stdout, 'data');
   const owner = `${process.getuid?.()}:${process.getgid?.()}`;
-  const found = await processesBelow(parent.pid ?? 0);
+  const found = await readProcessTree(parent.pid ?? 0);
   expect(found).toEqual([
     { owner, argv: ['redis-server', '*:6379'] },
     { owner, argv: ['cat'] },
   ]);
-  expect(await processesBelow(2 ** 30)).toBeNull();
+  expect(await readProcessTree(2 ** 30)).toBeNull();
 });
 
 test('listening ports exclude established connections and loopback listeners', () => {
@@ -38,12 +38,12 @@ test('listening ports exclude established connections and loopback listeners', (
    2: 030012AC:1538 010012AC:D57E 01 00000000:00000000 03:000016EE 00000000     0        0 0 3 0
    0: 00000000000000000000000000000000:0050 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000
    1: 00000000000000000000000001000000:1538 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000`;
-  expect(listeners(tables)).toEqual([80, 8008]);
+  expect(parseListeningPorts(tables)).toEqual([80, 8008]);
 });
 
 test("a process's environment is read as its own user, and is null if the process is not found", async () => {
   const users: unknown[] = [];
-  const command: Control['command'] = async (_, argv, options) => {
+  const command: ContainerControl['command'] = async (_, argv, options) => {
     users.push(options?.user);
     const isThere = argv.at(-1) === 'patroni /p.yml';
     return isThere ? { exitCode: 0, output: 'A=1\0B=x=y\nz\0' } : { exitCode: 1, output: '' };

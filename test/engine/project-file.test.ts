@@ -30,9 +30,9 @@ test("$$ is a literal $, and a $ inside a variable's value is not expanded", () 
 });
 
 test('a setting without a value is treated as absent', async () => {
-  const said = parse('redis:\n  members: [10.0.0.1]\n  password:\n  user:\nservices:\n');
-  expect((await listedStack(said)).access[0]?.credentials).toEqual({ username: null, password: null });
-  expect(said.services).toEqual({});
+  const configured = parse('redis:\n  members: [10.0.0.1]\n  password:\n  user:\nservices:\n');
+  expect((await listedStack(configured)).access[0]?.credentials).toEqual({ username: null, password: null });
+  expect(configured.services).toEqual({});
 });
 
 test.each([

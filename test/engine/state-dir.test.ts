@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { engineKey, keepingIn, writePrivately } from '../../source/engine/state-dir.ts';
+import { engineKey, withStateDir, writePrivately } from '../../source/engine/state-dir.ts';
 
 function temporaryFolder() {
   const folder = mkdtempSync(join(tmpdir(), 'paws-state-'));
@@ -23,7 +23,7 @@ test('the error for a folder that cannot be created names the folder', async () 
 
 test('a full disk is reported with the directory', async () => {
   const folder = temporaryFolder();
-  await expect(keepingIn(folder, () => writeFile('/dev/full', 'x'))).rejects.toMatchObject({
+  await expect(withStateDir(folder, () => writeFile('/dev/full', 'x'))).rejects.toMatchObject({
     kind: 'precondition',
     message: expect.stringContaining(folder),
     cause: { code: 'ENOSPC' },

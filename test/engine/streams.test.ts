@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { Duplex, PassThrough } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { demuxed } from '../../source/engine/demux.ts';
-import { dropRepeatedHealth, lines, toEvent } from '../../source/engine/events.ts';
+import { demuxExecStream } from '../../source/engine/demux.ts';
+import { dropRepeatedHealth, parseEngineEvent, readStreamLines } from '../../source/engine/events.ts';
 import { firstEntry } from '../../source/engine/tar.ts';
 
 const frame = (stream: number, payload: string) => {
@@ -20,7 +20,7 @@ test('stdout is extracted from its frames however they are chunked, and stderr i
   const bytes = Buffer.concat([frame(1, 'one '), frame(2, 'noise'), frame(1, ''), frame(1, 'zwö')]);
   for (const size of [1, 5, bytes.length]) {
     const connection = new PassThrough();
-    const read = text(demuxed(connection));
+    const read = text(demuxExecStream(connection));
     for (let at = 0; at < bytes.length; at += size) connection.write(bytes.subarray(at, at + size));
     connection.end();
     expect(await read).toBe('one zwö');
@@ -29,7 +29,7 @@ test('stdout is extracted from its frames however they are chunked, and stderr i
 
 test('written data is sent unchanged, and the end of the stream is forwarded', async () => {
   const [outgoing, incoming] = [new PassThrough(), new PassThrough()];
-  const stream = demuxed(Duplex.from({ writable: outgoing, readable: incoming }));
+  const stream = demuxExecStream(Duplex.from({ writable: outgoing, readable: incoming }));
   stream.end('hello');
   expect(await text(outgoing)).toBe('hello');
   stream.destroy();
@@ -37,7 +37,7 @@ test('written data is sent unchanged, and the end of the stream is forwarded', a
 
 test('a broken connection ends the stream with its error', async () => {
   const connection = new PassThrough();
-  const read = text(demuxed(connection));
+  const read = text(demuxExecStream(connection));
   connection.destroy(new Error('broken'));
   await expect(read).rejects.toThrow('broken');
 });
@@ -64,10 +64,10 @@ async function* chunks(...parts: Buffer[]) {
 
 test('lines stay intact when a chunk ends inside a line or a character', async () => {
   const bytes = Buffer.from('ä1\n\nzwei\nrest');
-  const seen: string[] = [];
+  const received: string[] = [];
   const parts = chunks(bytes.subarray(0, 1), bytes.subarray(1, 6), bytes.subarray(6));
-  for await (const line of lines(parts)) seen.push(line);
-  expect(seen).toEqual(['ä1', 'zwei', 'rest']);
+  for await (const line of readStreamLines(parts)) received.push(line);
+  expect(received).toEqual(['ä1', 'zwei', 'rest']);
 });
 
 const raw = (parts: object) => JSON.stringify({ Type: 'container', timeNano: 1e18, ...parts });
@@ -75,14 +75,21 @@ const nameOf = (id: string) => (id === 'known' ? 'redis1' : '');
 
 test("a network disconnect event carries the container's name", () => {
   const line = raw({ Type: 'network', Action: 'disconnect', Actor: { ID: 'net', Attributes: { container: 'known' } } });
-  expect(toEvent(line, nameOf)).toMatchObject({ containerId: 'known', name: 'redis1', action: 'network-disconnect' });
+  expect(parseEngineEvent(line, nameOf)).toMatchObject({
+    containerId: 'known',
+    name: 'redis1',
+    action: 'network-disconnect',
+  });
 });
 
 test("Podman's event actions are translated to Docker's", () => {
   const action = (Action: string, Attributes = {}) =>
-    toEvent(raw({ Action, Actor: { ID: 'x', Attributes } }), nameOf)?.action;
+    parseEngineEvent(raw({ Action, Actor: { ID: 'x', Attributes } }), nameOf)?.action;
   expect(action('died')).toBe('die');
-  const died = toEvent(raw({ Action: 'died', Actor: { ID: 'x', Attributes: { containerExitCode: '137' } } }), nameOf);
+  const died = parseEngineEvent(
+    raw({ Action: 'died', Actor: { ID: 'x', Attributes: { containerExitCode: '137' } } }),
+    nameOf,
+  );
   expect(died?.attributes).toEqual({ exitCode: '137' });
   expect(action('remove')).toBe('destroy');
   expect(action('health_status', { health_status: 'healthy' })).toBe('health_status: healthy');
@@ -91,7 +98,7 @@ test("Podman's event actions are translated to Docker's", () => {
 
 test('unwatched and invalid events are parsed as null', () => {
   const none = ['nonsense', 'null', '{}', raw({ Action: 'exec_die', Actor: { ID: 'x' } }), raw({ Action: 'kill' })];
-  expect(none.map((line) => toEvent(line, nameOf))).toEqual(none.map(() => null));
+  expect(none.map((line) => parseEngineEvent(line, nameOf))).toEqual(none.map(() => null));
 });
 
 test.each([

@@ -9,7 +9,7 @@ import { closeTunnels, forwardCommand, tunnelTo } from '../../source/engine/tunn
 import type { Engine } from '../../source/engine/types.ts';
 
 /** A fake engine that runs exec commands as local processes. `exits` has a promise for each process's exit. */
-function engineHere(): Engine & { exits: Promise<unknown>[] } {
+function localExecEngine(): Engine & { exits: Promise<unknown>[] } {
   const exits: Promise<unknown>[] = [];
   const exec = async (_: string, [program = '', ...args]: readonly string[]) => {
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'ignore'] });
@@ -44,14 +44,14 @@ async function through(engine: Engine, port: number) {
 }
 
 test('data is forwarded in both directions', async () => {
-  const engine = engineHere();
+  const engine = localExecEngine();
   const socket = await through(engine, await serverThat((data) => `<${data}>`));
   socket.write('PING');
   expect(String((await once(socket, 'data'))[0])).toBe('<PING>');
 });
 
 test('when the server closes, the client connection and the process end', async () => {
-  const engine = engineHere();
+  const engine = localExecEngine();
   const socket = await through(engine, await serverThat(() => null));
   socket.write('QUIT');
   expect(await text(socket)).toBe('bye');
@@ -60,7 +60,7 @@ test('when the server closes, the client connection and the process end', async 
 });
 
 test('when the client closes, the process ends', async () => {
-  const engine = engineHere();
+  const engine = localExecEngine();
   const socket = await through(engine, await serverThat((data) => String(data)));
   socket.write('x');
   await once(socket, 'data');
@@ -70,7 +70,7 @@ test('when the client closes, the process ends', async () => {
 });
 
 test('the connection is closed if nothing listens on the target port', async () => {
-  const engine = engineHere();
+  const engine = localExecEngine();
   const socket = await through(engine, 1);
   socket.resume();
   await once(socket, 'close');
@@ -97,7 +97,7 @@ test('if the container is gone, its listener is closed and the next call creates
 });
 
 test('the local port is reused until the engine is closed, and then refuses connections', async () => {
-  const engine = engineHere();
+  const engine = localExecEngine();
   const first = await tunnelTo(engine, 'c', 6379);
   expect(await tunnelTo(engine, 'c', 6379)).toBe(first);
   expect(await tunnelTo(engine, 'd', 6379)).not.toBe(first);
@@ -120,31 +120,33 @@ test('without bash, the command falls back to socat or netcat', () => {
 });
 
 test("an exec stream that opens too late for its client serves the next one, without the first one's data", async () => {
-  const way = Promise.withResolvers<Duplex>();
-  let asked = 0;
-  const engine = { exec: () => (asked++ === 0 ? way.promise : new Promise(() => {})) } as unknown as Engine;
+  const pendingStream = Promise.withResolvers<Duplex>();
+  let execCalls = 0;
+  const engine = {
+    exec: () => (execCalls++ === 0 ? pendingStream.promise : new Promise(() => {})),
+  } as unknown as Engine;
   await once((await through(engine, 1)).end('first').resume(), 'close');
   const next = await through(engine, 1);
   next.write('second');
-  way.resolve(new PassThrough());
+  pendingStream.resolve(new PassThrough());
   expect(String(await once(next, 'data'))).toBe('second');
 });
 
 test('an exec stream is closed if its client disconnected before it opened', async () => {
-  const way = Promise.withResolvers<Duplex>();
-  const asked = Promise.withResolvers<void>();
+  const pendingStream = Promise.withResolvers<Duplex>();
+  const execCalls = Promise.withResolvers<void>();
   const exec = () => {
-    asked.resolve();
-    return way.promise;
+    execCalls.resolve();
+    return pendingStream.promise;
   };
   const socket = await through({ exec } as unknown as Engine, 1);
-  await asked.promise;
+  await execCalls.promise;
   socket.destroy();
   await once(socket, 'close');
   const stream = new Duplex({ read() {}, write() {} });
   const ended = once(stream, 'close');
   // The listener notices the disconnect one event loop turn later.
-  setImmediate(() => setImmediate(() => way.resolve(stream)));
+  setImmediate(() => setImmediate(() => pendingStream.resolve(stream)));
   await ended;
   expect(stream.destroyed).toBe(true);
 });

@@ -6,13 +6,13 @@ import { expect, onTestFinished, test } from 'vitest';
 import {
   type CgroupFiles,
   cgroupMounts,
-  field,
   networkBytes,
   openCgroup,
   outOfMemoryKills,
+  parseStatField,
   withoutCache,
 } from '../../source/engine/cgroup.ts';
-import { fromStats, toClaim, usageSampler } from '../../source/engine/usage.ts';
+import { computeUsageRates, fromStats, usageSampler } from '../../source/engine/usage.ts';
 
 const id = 'f00d'.repeat(16);
 const netDev = `Inter-|   Receive                                                |  Transmit
@@ -125,9 +125,9 @@ test('mountinfo lines with optional fields and controller options are parsed', (
 });
 
 test('fields are found by their whole name', () => {
-  expect(field('inactive_file 1\nfile 2\n', 'file')).toBe(2);
-  expect(field('inactive_file 1\n', 'file')).toBe(null);
-  expect(field('usage_usec 5\n', 'usage_usec')).toBe(5);
+  expect(parseStatField('inactive_file 1\nfile 2\n', 'file')).toBe(2);
+  expect(parseStatField('inactive_file 1\n', 'file')).toBe(null);
+  expect(parseStatField('usage_usec 5\n', 'usage_usec')).toBe(5);
 });
 
 test('a container with only a loopback interface has no network counters', () => {
@@ -147,17 +147,17 @@ const sample = (atMs: number, cpuNs: number, received: number | null) => ({
 });
 
 test('rates are computed from two samples, and 100 % is one core', () => {
-  expect(toClaim(null, sample(0, 5, 5))).toEqual({
+  expect(computeUsageRates(null, sample(0, 5, 5))).toEqual({
     ...{ cpuPercent: null, memoryBytes: 1, receivedBytesPerSecond: null, sentBytesPerSecond: null },
   });
-  expect(toClaim(sample(0, 0, 100), sample(2000, 3e9, 300))).toMatchObject({
+  expect(computeUsageRates(sample(0, 0, 100), sample(2000, 3e9, 300))).toMatchObject({
     cpuPercent: 150,
     receivedBytesPerSecond: 100,
   });
 });
 
 test('rates are rounded to the measured precision', () => {
-  expect(toClaim(sample(0, 0, 0), sample(3000, 1e7, 1000))).toMatchObject({
+  expect(computeUsageRates(sample(0, 0, 0), sample(3000, 1e7, 1000))).toMatchObject({
     cpuPercent: 0.33,
     receivedBytesPerSecond: 333,
     sentBytesPerSecond: 333,
@@ -165,11 +165,11 @@ test('rates are rounded to the measured precision', () => {
 });
 
 test('there is no rate if a counter decreased, no time passed, or there is no network', () => {
-  expect(toClaim(sample(0, 10, null), sample(1000, 5, null))).toMatchObject({
+  expect(computeUsageRates(sample(0, 10, null), sample(1000, 5, null))).toMatchObject({
     cpuPercent: null,
     sentBytesPerSecond: null,
   });
-  expect(toClaim(sample(5, 1, 1), sample(5, 2, 2))).toMatchObject({ cpuPercent: null });
+  expect(computeUsageRates(sample(5, 1, 1), sample(5, 2, 2))).toMatchObject({ cpuPercent: null });
 });
 
 test('cgroup v1 stats are parsed, and those of a stopped container throw', () => {
@@ -184,11 +184,11 @@ test('cgroup v1 stats are parsed, and those of a stopped container throw', () =>
 
 test('a stats response from Docker 20.10 is parsed', () => {
   const file = join(import.meta.dirname, '..', 'fixtures', 'engine', 'stats.json');
-  const claim = fromStats(JSON.parse(readFileSync(file, 'utf8')), 0);
-  expect(claim).toMatchObject({ cpuNs: expect.any(Number), received: expect.any(Number), sent: expect.any(Number) });
-  expect(claim.atMs).toBeGreaterThan(Date.parse('2026-01-01'));
-  expect(claim.memoryBytes).toBeGreaterThan(1e6);
-  expect(claim.memoryBytes).toBeLessThan(50e6);
+  const parsed = fromStats(JSON.parse(readFileSync(file, 'utf8')), 0);
+  expect(parsed).toMatchObject({ cpuNs: expect.any(Number), received: expect.any(Number), sent: expect.any(Number) });
+  expect(parsed.atMs).toBeGreaterThan(Date.parse('2026-01-01'));
+  expect(parsed.memoryBytes).toBeGreaterThan(1e6);
+  expect(parsed.memoryBytes).toBeLessThan(50e6);
 });
 
 test('files are opened once per process, and closed when it exits, is no longer sampled, or the sampler closes', async () => {

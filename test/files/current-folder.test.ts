@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
-import { fileFor } from '../../source/commands/stack/init.ts';
+import { buildProjectFile } from '../../source/commands/stack/init.ts';
 import { composeDir } from '../../source/engine/compose/compose-dir.ts';
 import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
-import { saidOf } from '../../source/systems/find/said.ts';
+import { loadProjectConfig } from '../../source/systems/find/said.ts';
 import { survey } from '../../source/systems/find/survey.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 
@@ -36,7 +36,7 @@ function redis(service: string, project: string, labels: Record<string, string>)
 const shipped = (service = 'redis1') =>
   redis(service, 'paws', { [folderLabel]: elsewhere(), 'paws-top.system': 'redis', 'paws-top.context': 'x' });
 /** Discovers the stack, omitting members that the shipped compose file expects but that have no container. */
-async function look(project: string, ...all: ContainerDetails[]) {
+async function discoverStack(project: string, ...all: ContainerDetails[]) {
   const { topology, access } = await survey(await fakeEngine(all).connect(), all, { project });
   const missing = topology.containers.filter(({ state }) => state === 'missing').map(({ name }) => name);
   return { topology, access: access.filter(({ member }) => !missing.includes(member.container)) };
@@ -46,9 +46,9 @@ describe('.paws-top.yaml in the current directory', () => {
   test('applies to the shipped stack and overrides a file in the package', async () => {
     writeFileSync(elsewhere('.paws-top.yaml'), 'app: http://old/\nservices: { redis1: none, redis2: none }');
     writeFileSync(here('.paws-top.yaml'), 'services: { redis1: { password: mine } }');
-    const { access } = await look('paws', shipped(), shipped('redis2'));
+    const { access } = await discoverStack('paws', shipped(), shipped('redis2'));
     expect(access.map(({ member, credentials }) => [member.name, credentials.password])).toEqual([['redis1', 'mine']]);
-    expect((await saidOf([shipped()]))?.apps).toEqual([{ url: 'http://old/' }]);
+    expect((await loadProjectConfig([shipped()]))?.apps).toEqual([{ url: 'http://old/' }]);
     expect(warnings).toEqual([]);
   });
 
@@ -57,13 +57,13 @@ describe('.paws-top.yaml in the current directory', () => {
     ['it belongs to another running stack', () => [shipped(), redis('cache', 'shop', { [folderLabel]: here() })]],
   ])('is ignored with a warning when %s', async (_, containers) => {
     writeFileSync(here('.paws-top.yaml'), 'etcd: ["127.0.0.1:1"]');
-    expect((await look('paws', ...containers())).access).toHaveLength(1);
+    expect((await discoverStack('paws', ...containers())).access).toHaveLength(1);
     expect(warnings).toEqual([expect.stringContaining(`${here('.paws-top.yaml')} is ignored`)]);
   });
 
   test('an unknown service or receiver is reported once, and does not stop the monitoring', async () => {
     writeFileSync(here('.paws-top.yaml'), 'notify: { slak: $UNSET }\nservices:\n  other: none\n  othre: none');
-    for (const _ of [1, 2]) expect((await look('paws', shipped(), shipped('other'))).access).toHaveLength(1);
+    for (const _ of [1, 2]) expect((await discoverStack('paws', shipped(), shipped('other'))).access).toHaveLength(1);
     expect(warnings).toEqual([
       expect.stringMatching(/line 1: .*"slak".*did you mean "slack"/),
       expect.stringMatching(/line 4: there is no service "othre".*did you mean "other"/),
@@ -71,12 +71,12 @@ describe('.paws-top.yaml in the current directory', () => {
   });
 
   test('init writes it for the shipped stack, but never inside the package', async () => {
-    const { topology } = await look('paws', shipped());
-    const { path, text } = fileFor(topology, [shipped()]);
+    const { topology } = await discoverStack('paws', shipped());
+    const { path, text } = buildProjectFile(topology, [shipped()]);
     expect(path).toBe(here('.paws-top.yaml'));
     expect(text).toContain(`$schema=${join(composeDir(), 'schemas/paws-top.schema.json')}\n`);
     vi.spyOn(process, 'cwd').mockReturnValue(composeDir());
-    expect(() => fileFor(topology, [shipped()])).toThrow(/inside the installed package/);
+    expect(() => buildProjectFile(topology, [shipped()])).toThrow(/inside the installed package/);
   });
 });
 

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { redirectWarnings } from '../../source/base/warnings.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
 import { withHosts } from '../../source/commands/hosts.ts';
-import { healingMeans } from '../../source/commands/stack/healing.ts';
+import { createHealDependencies } from '../../source/commands/stack/healing.ts';
 import { openJournal } from '../../source/drills/journal/journal.ts';
 import type { Access } from '../../source/engine/types.ts';
 import type { JournalEntry, Undo } from '../../source/systems/kit/drills/types.ts';
@@ -52,7 +52,7 @@ async function heal(labels: Record<string, string>): Promise<string | null> {
   const redis = { ...details('redis1'), argv: ['redis-server'], env: { REDIS_PASSWORD: 'found' }, labels };
   const engine = await fakeEngine([{ ...redis, container: { ...redis.container, project: 'paws' } }]).connect();
   const [stored = entry] = (await journal().list()).entries;
-  return healingMeans({}).mend(undo, stored, engine);
+  return createHealDependencies({}).mend(undo, stored, engine);
 }
 
 test.each(['services: {', 'services: { redis1: none }'])('heal ignores an unrelated project file: %s', async (text) => {

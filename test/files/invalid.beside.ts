@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { lastingStack } from '../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 
 const project = 'invalid-project-file';
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:
   cache:

@@ -7,7 +7,7 @@ import { afterAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { eventually } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-limits-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -41,7 +41,7 @@ test.each(Object.entries(inputs))('%s is rejected within 2 s and 200 MB of memor
     });
     expect([args[0], code, stdout + stderr]).toEqual([args[0], expected, expect.stringMatching(/too\s+large/)]);
     expect(Number(/peak (\d+)/.exec(stderr)?.[1]) * 1024).toBeLessThan(200e6);
-    within(ms, 2_000);
+    expectWithinMs(ms, 2_000);
   }
 });
 
@@ -72,6 +72,6 @@ test.each(commands)('Ctrl+C ends %j while it waits for its file', async (args) =
   child.kill('SIGINT');
   const [code, signal] = await exited;
   closeSync(writer);
-  within(performance.now() - sentAt, 1_000);
+  expectWithinMs(performance.now() - sentAt, 1_000);
   expect(code === 130 || signal === 'SIGINT').toBe(true);
 });

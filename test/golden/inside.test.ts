@@ -1,18 +1,18 @@
 import { expect, test } from 'vitest';
 import {
   diagnoses,
+  eventsFromSnapshots,
+  loadRecording,
   menusOn,
   obstaclesIn,
   plansOn,
   previewsOn,
   profilePlansOn,
-  recorded,
   type Snapshot,
-  toldOf,
 } from './inside.ts';
 
-const demo = recorded('../demo/demo.paws').snapshots;
-const troubles = recorded('troubles.paws');
+const demo = loadRecording('../demo/demo.paws').snapshots;
+const problemRecording = loadRecording('troubles.paws');
 /** The stack of `replay demo` before any fault, after all members have responded twice. */
 const healthy = demo.find(({ at }, _, [first]) => at - (first?.at ?? at) > 5_000) as Snapshot;
 
@@ -23,11 +23,13 @@ test('the plans of all drills match the golden files', async () => {
 });
 
 test('the reasons that block drills match the golden file', async () => {
-  await expect(obstaclesIn(troubles.snapshots)).toMatchFileSnapshot('obstacles.txt');
+  await expect(obstaclesIn(problemRecording.snapshots)).toMatchFileSnapshot('obstacles.txt');
 });
 
 test('the plans for profile changes match the golden file', async () => {
-  const plans = [healthy, ...troubles.snapshots.filter(({ profile }) => profile === 'minimal')].map(profilePlansOn);
+  const plans = [healthy, ...problemRecording.snapshots.filter(({ profile }) => profile === 'minimal')].map(
+    profilePlansOn,
+  );
   await expect(plans.join('\n')).toMatchFileSnapshot('profiles.txt');
 });
 
@@ -37,7 +39,7 @@ test('the menus for members, profiles and drills match the golden file', { timeo
 });
 
 test('the action previews match the golden file', async () => {
-  await expect(await previewsOn([healthy, ...troubles.snapshots])).toMatchFileSnapshot('previews.txt');
+  await expect(await previewsOn([healthy, ...problemRecording.snapshots])).toMatchFileSnapshot('previews.txt');
 });
 
 test("the doctor's findings match the golden file", async () => {
@@ -45,7 +47,7 @@ test("the doctor's findings match the golden file", async () => {
 });
 
 test('the events derived from snapshots, excluding those pushed by members, match the golden file', async () => {
-  const lines = toldOf(demo).map(({ at, source, subject, level, text, fact }) => {
+  const lines = eventsFromSnapshots(demo).map(({ at, source, subject, level, text, fact }) => {
     const known = fact === null ? '' : ` (${fact.topic}: ${fact.value})`;
     return `${new Date(at).toISOString()} ${level} ${source} ${subject ?? '–'}: ${text}${known}\n`;
   });
@@ -53,6 +55,6 @@ test('the events derived from snapshots, excluding those pushed by members, matc
 });
 
 test('replaying the snapshots produces the same events as when they were recorded', () => {
-  expect(troubles.events.length).toBeGreaterThan(100);
-  expect(toldOf(troubles.snapshots)).toEqual(troubles.events);
+  expect(problemRecording.events.length).toBeGreaterThan(100);
+  expect(eventsFromSnapshots(problemRecording.snapshots)).toEqual(problemRecording.events);
 });

@@ -5,43 +5,43 @@
 
 import { join } from 'node:path';
 import { createActions } from '../../source/actions/actions.ts';
-import { openCatalogue } from '../../source/actions/catalogue.ts';
-import { operated } from '../../source/actions/operated.ts';
+import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
+import { loadOperableSystems } from '../../source/actions/operated.ts';
 import { profileActions } from '../../source/actions/profile/actions.ts';
 import { planProfile } from '../../source/actions/profile/plan.ts';
 import { doctorText } from '../../source/commands/doctor/doctor-text.ts';
 import { runDrills } from '../../source/commands/drill/drill.ts';
 import { defaultFlags } from '../../source/commands/flags.ts';
-import { profileText } from '../../source/commands/stack/profile-text.ts';
+import { formatProfilePlan } from '../../source/commands/stack/profile-text.ts';
 import { checks } from '../../source/doctor/checks.ts';
 import { diagnose } from '../../source/doctor/doctor.ts';
 import { drillsFor } from '../../source/drills/choose.ts';
-import type { Drilling } from '../../source/drills/drilling.ts';
+import type { DrillRunner } from '../../source/drills/drilling.ts';
 import { createDrills } from '../../source/drills/drills.ts';
-import { noFacts } from '../../source/drills/facts.ts';
+import { emptyDrillFacts } from '../../source/drills/facts.ts';
 import { planDrill } from '../../source/drills/plan.ts';
 import { type ComposeFile, parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { openRecording } from '../../source/monitor/recording/recording.ts';
 import { report } from '../../source/stack/assess.ts';
-import { eventsBetween, type Known } from '../../source/stack/differences.ts';
+import { type DiffBaseline, eventsBetween } from '../../source/stack/differences.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { JournalEntry, Seen } from '../../source/systems/kit/drills/types.ts';
-import type { Action, ComposeMeans, Target } from '../../source/systems/kit/types.ts';
-import { cluster, fakeMeans, service } from '../actions/fake-means.ts';
+import type { JournalEntry, StackState } from '../../source/systems/kit/drills/types.ts';
+import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
+import { clusterTarget, fakeActionDependencies, serviceTarget } from '../actions/fake-means.ts';
 import { fakePatroni } from '../actions/fake-patroni.ts';
 import { cases } from '../doctor/ailments.ts';
-import { healthyMachine, machineAilments } from '../doctor/machine-ailments.ts';
+import { healthyMachine, machineProblemCases } from '../doctor/machine-ailments.ts';
 import { fullStack } from '../engine/containers.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
-const catalogue = await openCatalogue();
-const systems = await operated();
+const catalogue = await loadActionCatalogue();
+const systems = await loadOperableSystems();
 
 export type { Snapshot };
 
 /** Loads a recording's snapshots, oldest first, and its recorded events. */
-export function recorded(file: string) {
+export function loadRecording(file: string) {
   const { past, events, close } = openRecording(join(import.meta.dirname, file));
   const snapshots: Snapshot[] = [];
   for (let at = past.range?.from ?? null; at !== null; at = past.beside(at, 1)) {
@@ -53,9 +53,9 @@ export function recorded(file: string) {
 }
 
 /** Derives the events for a sequence of snapshots. */
-export function toldOf(snapshots: readonly Snapshot[]) {
+export function eventsFromSnapshots(snapshots: readonly Snapshot[]) {
   const log = createEventLog();
-  let before: Known | null = null;
+  let before: DiffBaseline | null = null;
   for (const snapshot of snapshots) {
     const { events, known } = eventsBetween(before, report(snapshot), snapshot.at);
     log.add(events, snapshot.at, () => snapshot.at);
@@ -64,21 +64,24 @@ export function toldOf(snapshots: readonly Snapshot[]) {
   return log.events;
 }
 
-const drilling: Drilling = {
-  plan: (drill, seen) => planDrill(drill, seen, { ...noFacts, netem: true }),
-  facts: () => noFacts,
+const drilling: DrillRunner = {
+  plan: (drill, seen) => planDrill(drill, seen, { ...emptyDrillFacts, netem: true }),
+  facts: () => emptyDrillFacts,
   refresh: async () => {},
   run: () => Promise.reject(new Error('nothing is broken here')),
 };
 
 /** Returns the output of `drill ID --dry-run` for the given `ids`, or for all drills available on this stack. */
-export async function plansOn(snapshot: Snapshot, how: { readonly json: boolean; readonly ids?: readonly string[] }) {
+export async function plansOn(
+  snapshot: Snapshot,
+  options: { readonly json: boolean; readonly ids?: readonly string[] },
+) {
   const seen = { snapshot, report: report(snapshot) };
   const watch = { latest: () => seen, until: async () => seen, refresh: async () => {}, stop: async () => {} };
   const written: string[] = [];
-  for (const id of how.ids ?? drillsFor(seen).map((drill) => drill.id)) {
+  for (const id of options.ids ?? drillsFor(seen).map((drill) => drill.id)) {
     await runDrills({
-      flags: { ...defaultFlags, dryRun: true, json: how.json },
+      flags: { ...defaultFlags, dryRun: true, json: options.json },
       words: [id],
       drilling,
       watch,
@@ -92,18 +95,18 @@ export async function plansOn(snapshot: Snapshot, how: { readonly json: boolean;
 }
 
 /** Lists the distinct reasons that block drills in these snapshots, each with the first drill that reports it. */
-export function obstaclesIn(worlds: readonly Snapshot[]): string {
+export function obstaclesIn(snapshots: readonly Snapshot[]): string {
   const left = { drill: 'cascade', what: 'kill of etcd1' } as JournalEntry;
-  const busy = { ...noFacts, netem: false, journal: [left], running: { pid: 1, drill: 'cascade' } };
-  const told = new Map<string, string>();
-  for (const [index, snapshot] of worlds.entries()) {
+  const busy = { ...emptyDrillFacts, netem: false, journal: [left], running: { pid: 1, drill: 'cascade' } };
+  const entries = new Map<string, string>();
+  for (const [index, snapshot] of snapshots.entries()) {
     const seen = { snapshot, report: report(snapshot) };
     for (const drill of drillsFor(seen)) {
-      const { missing } = planDrill(drill, seen, index === 0 ? busy : noFacts);
-      for (const text of missing) if (!told.has(text)) told.set(text, drill.id);
+      const { missing } = planDrill(drill, seen, index === 0 ? busy : emptyDrillFacts);
+      for (const text of missing) if (!entries.has(text)) entries.set(text, drill.id);
     }
   }
-  return [...told].map(([text, id]) => `${id}: ${text}\n`).join('');
+  return [...entries].map(([text, id]) => `${id}: ${text}\n`).join('');
 }
 
 const services = [
@@ -132,7 +135,7 @@ export const profilePlansOn = (snapshot: Snapshot): string =>
         },
         wanted,
       );
-      return profileText(plan, { color: false, ascii: false, width: 120 });
+      return formatProfilePlan(plan, { color: false, ascii: false, width: 120 });
     })
     .join('\n');
 
@@ -142,20 +145,20 @@ const menu = /^.*(Actions|Profiles|Break something) ──[\s\S]*/m;
 export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promise<string> {
   const actions = createActions({
     table: () => catalogue,
-    open: async () => ({ means: fakeMeans(snapshot).means, close: async () => {} }),
+    open: async () => ({ means: fakeActionDependencies(snapshot).means, close: async () => {} }),
     more: async () => profileActions(composeFile),
     obstacle: async () => null,
     tell: () => {},
     now: () => snapshot.at,
   });
-  const plans = (seen: Seen) => drillsFor(seen).map((drill) => drilling.plan(drill, seen));
+  const plans = (seen: StackState) => drillsFor(seen).map((drill) => drilling.plan(drill, seen));
   const drills = createDrills({
     open: async () => ({ drilling, plans, apps: async () => [], heal: async () => [], leftBehind: async () => [] }),
     left: [],
     perSecond: 20,
   });
   const screen = await openScreen({ size: [170, 60], view: viewOf(snapshot), actions, drills });
-  const told: string[] = [];
+  const entries: string[] = [];
   for (const keys of all) {
     screen.type(keys);
     const shown = await screen.until((text) => menu.test(text) && !/reading the|looking/.test(text));
@@ -164,28 +167,30 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
         .exec(shown)?.[0]
         .split('\n')
         .filter((line) => !/^│ +│$/.test(line)) ?? [];
-    told.push(`── ${keys}\n${lines.join('\n')}\n`);
+    entries.push(`── ${keys}\n${lines.join('\n')}\n`);
     screen.type('\x1b');
     await screen.until((text) => !menu.test(text));
   }
-  return told.join('\n');
+  return entries.join('\n');
 }
 
 /**
  * Returns each action's preview for each of its targets, using the first snapshot in which the action is available.
  * Previews that differ only in the target's name are listed once.
  */
-export async function previewsOn(worlds: readonly Snapshot[]): Promise<string> {
+export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string> {
   const { access } = await fakePatroni({ config: { ttl: 20, postgresql: { parameters: {} } } });
-  const compose = { project: { name: 'paws', file: composeFile } } as ComposeMeans;
-  const stacks = worlds.map((snapshot) => fakeMeans(snapshot, { access, compose, containers: fullStack() }));
-  const told = new Map<string, string>();
+  const compose = { project: { name: 'paws', file: composeFile } } as ComposeDependencies;
+  const stacks = snapshots.map((snapshot) =>
+    fakeActionDependencies(snapshot, { access, compose, containers: fullStack() }),
+  );
+  const entries = new Map<string, string>();
   for (const action of catalogue) {
     for (const target of targetsOf(action)) {
       const worked = stacks.find(({ running }) => action.unavailable(target, running([target]).seen) === null);
       if (worked === undefined) continue;
       const input = action.id === 'patroni.edit' ? 'max_connections = 60' : '/a-file';
-      const said = await action.preview({ ...worked.running([target]), input }).then(
+      const previewLines = await action.preview({ ...worked.running([target]), input }).then(
         ({ effects, literal, diff, choices, refused }) => [
           ...(refused === null ? [] : [`not now: ${refused}`]),
           ...effects.map((text) => `- ${text}`),
@@ -195,30 +200,34 @@ export async function previewsOn(worlds: readonly Snapshot[]): Promise<string> {
         ],
         (error: Error) => [`not now: ${error.message}`],
       );
-      const text = [`${action.id} ${target.name}`, ...said].join('\n  ');
+      const text = [`${action.id} ${target.name}`, ...previewLines].join('\n  ');
       const same = text.replaceAll(target.name, 'NAME');
-      if (!told.has(same)) told.set(same, text);
+      if (!entries.has(same)) entries.set(same, text);
     }
   }
-  return `${[...told.values()].join('\n\n')}\n`;
+  return `${[...entries.values()].join('\n\n')}\n`;
 }
 
 function targetsOf({ scope, system }: Action): readonly Target[] {
   if (scope === 'stack' || scope === 'profile') return [{ name: 'paws', system: null, member: null, container: null }];
   if (scope === 'cluster')
-    return system === null ? (['etcd', 'patroni', 'redis', 'sentinel'] as const).map(cluster) : [cluster(system)];
-  return services.map(service).filter((target) => scope === 'container' || target.system === (system ?? target.system));
+    return system === null
+      ? (['etcd', 'patroni', 'redis', 'sentinel'] as const).map(clusterTarget)
+      : [clusterTarget(system)];
+  return services
+    .map(serviceTarget)
+    .filter((target) => scope === 'container' || target.system === (system ?? target.system));
 }
 
 /** Returns the doctor's findings for all the unhealthy cases in its tests. */
 export function diagnoses(): string {
   const { machine, engine } = healthyMachine;
   const when = { at: 0, tookMs: 1_000 };
-  const ill = [
+  const unhealthyFacts = [
     ...cases.map(({ facts }) => ({ ...facts, machine, engine })),
-    ...machineAilments.map(({ facts }) => facts),
+    ...machineProblemCases.map(({ facts }) => facts),
   ];
-  const found = ill.flatMap((facts) => diagnose(facts, checks, when).findings);
+  const found = unhealthyFacts.flatMap((facts) => diagnose(facts, checks, when).findings);
   const findings = [...new Map(found.map((finding) => [JSON.stringify(finding), finding])).values()];
   const diagnosis = diagnose(healthyMachine, checks, when);
   const text = doctorText({ ...diagnosis, findings }, { color: false, ascii: false, width: 120 });

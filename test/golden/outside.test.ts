@@ -1,23 +1,24 @@
 import { beforeAll, test } from 'vitest';
-import { build, typed, walked } from './outside.ts';
+import { build, captureScreens, runCommandLines } from './outside.ts';
 
 /** A generous timeout: these tests do not measure time, and the machine may be busy. */
-const patienceMs = 90_000;
+const timeoutMs = 90_000;
 
-beforeAll(build, patienceMs);
+beforeAll(build, timeoutMs);
 
-const words = 'up down profile status drill heal logs events record replay doctor backup restore keys completion help';
+const commandNames =
+  'up down profile status drill heal logs events record replay doctor backup restore keys completion help';
 /** Times in `replay demo`: before the leader is killed, with no leader, with a new leader, and with redundancy restored. */
 const failover = ['+2s', '+11s', '+33s', '+51s'];
 /** Times in troubles.paws (see record.ts), which has a new scenario every ten seconds. */
-const troubles = Array.from({ length: 31 }, (_, index) => `+${index * 10 + 5}s`);
+const scenarioTimes = Array.from({ length: 31 }, (_, index) => `+${index * 10 + 5}s`);
 
 const commands: Readonly<Record<string, readonly string[]>> = {
-  help: ['help', ...words.split(' ').map((word) => `help ${word}`)],
+  help: ['help', ...commandNames.split(' ').map((command) => `help ${command}`)],
   keys: ['keys'],
   status: [
     ...failover.map((at) => `status --from demo --at ${at}`),
-    ...troubles.map((at) => `status --from troubles.paws --at ${at}`),
+    ...scenarioTimes.map((at) => `status --from troubles.paws --at ${at}`),
   ],
   'status-json': [
     'replay demo --json --at +2s',
@@ -49,9 +50,9 @@ const commands: Readonly<Record<string, readonly string[]>> = {
 
 test.concurrent.for(Object.entries(commands))(
   'the CLI output matches the golden file: %s',
-  { timeout: patienceMs },
+  { timeout: timeoutMs },
   async ([name, lines], { expect }) => {
-    await expect(await typed(lines)).toMatchFileSnapshot(`${name}.txt`);
+    await expect(await runCommandLines(lines)).toMatchFileSnapshot(`${name}.txt`);
   },
 );
 
@@ -69,13 +70,13 @@ test.concurrent.for([
     name: 'screens-troubles',
     recording: 'troubles.paws',
     size: [80, 24],
-    steps: ['.', ...troubles.slice(1, 18).map(() => '. .')],
+    steps: ['.', ...scenarioTimes.slice(1, 18).map(() => '. .')],
   },
 ] as const)(
   'the screens match the golden file: $name',
-  { timeout: patienceMs },
+  { timeout: timeoutMs },
   async ({ name, ...walk }, { expect }) => {
     const file = `${import.meta.dirname}/${name}.txt`;
-    await expect(await walked(walk, file)).toMatchFileSnapshot(file);
+    await expect(await captureScreens(walk, file)).toMatchFileSnapshot(file);
   },
 );

@@ -20,7 +20,9 @@ export async function build(): Promise<void> {
 const timeOf = (path: string): number => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
 
 /** Runs `use` in a reproducible environment: no engine, no state from earlier runs, and a fixed time zone and locale. */
-async function anywhere<T>(use: (where: { cwd: string; env: Record<string, string> }) => Promise<T>): Promise<T> {
+async function inCleanEnvironment<T>(
+  use: (where: { cwd: string; env: Record<string, string> }) => Promise<T>,
+): Promise<T> {
   const cwd = mkdtempSync(join(tmpdir(), 'paws-top-golden-'));
   copyFileSync(join(import.meta.dirname, 'troubles.paws'), join(cwd, 'troubles.paws'));
   const unset = ['PAWS_PROJECT', 'DOCKER_CONTEXT', 'LC_ALL', 'LC_CTYPE', 'STY'].map((name) => [name, undefined]);
@@ -33,8 +35,8 @@ async function anywhere<T>(use: (where: { cwd: string; env: Record<string, strin
 }
 
 /** Runs the command lines and returns their output, their exit codes and the content of the reports they write. */
-export const typed = (lines: readonly string[]): Promise<string> =>
-  anywhere(async (where) => {
+export const runCommandLines = (lines: readonly string[]): Promise<string> =>
+  inCleanEnvironment(async (where) => {
     const typist = join(import.meta.dirname, 'typed.ts');
     const { stdout } = await run(process.execPath, [typist, ...lines], { ...where, maxBuffer: 2 ** 24 });
     const files = readdirSync(where.cwd).filter((name) => name.startsWith('report.'));
@@ -42,7 +44,7 @@ export const typed = (lines: readonly string[]): Promise<string> =>
     return [stdout, ...texts].join('\n');
   });
 
-export type Walk = {
+export type ScreenTour = {
   readonly recording: string;
   readonly size: readonly [columns: number, rows: number];
   /** One entry per screen: the space-separated names of the keys that lead to it from the previous screen. */
@@ -53,23 +55,26 @@ export type Walk = {
  * Presses keys in `replay` and captures each screen. Some content loads asynchronously, so a screen is captured as soon
  * as it matches `file`, or else after a timeout.
  */
-export const walked = ({ recording, size: [columns, rows], steps }: Walk, file: string): Promise<string> =>
-  anywhere(async (where) => {
-    const kept = existsSync(file) ? readFileSync(file, 'utf8') : '';
+export const captureScreens = (
+  { recording, size: [columns, rows], steps }: ScreenTour,
+  file: string,
+): Promise<string> =>
+  inCleanEnvironment(async (where) => {
+    const golden = existsSync(file) ? readFileSync(file, 'utf8') : '';
     const terminal = openTerminal({ args: ['replay', recording, '--speed', '0.25'], columns, rows, ...where });
     try {
       await terminal.waitFor(() => terminal.leftovers().includes('bracketed paste')); // earlier keys would be echoed
-      let patienceMs = 5_000;
+      let timeoutMs = 5_000;
       const all: string[] = [];
       for (const [index, keys] of steps.entries()) {
-        const told = () => `── ${index + 1}: ${keys}\n${terminal.screen()}\n`;
+        const screenText = () => `── ${index + 1}: ${keys}\n${terminal.screen()}\n`;
         for (const key of keys.split(' ')) terminal.press(key);
         await terminal
-          .waitFor(() => kept.includes(told()), patienceMs)
+          .waitFor(() => golden.includes(screenText()), timeoutMs)
           .catch(() => {
-            patienceMs = 2_000; // the test has failed; later screens only add to the diff
+            timeoutMs = 2_000; // the test has failed; later screens only add to the diff
           });
-        all.push(told());
+        all.push(screenText());
       }
       return all.join('\n');
     } finally {

@@ -14,7 +14,14 @@ import { createStore } from '../../source/monitor/store.ts';
 import { report as assess } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import { cascade, failed, inconclusive, notRun, patroniLeaderKill, redisFailover } from '../helpers/drill-reports.ts';
+import {
+  cascade,
+  failed,
+  inconclusiveReport,
+  notRunReport,
+  patroniLeaderKill,
+  redisFailover,
+} from '../helpers/drill-reports.ts';
 import * as s from '../helpers/snapshots.ts';
 
 const everyMs = 5_000;
@@ -22,9 +29,9 @@ const healthy = s.healthySnapshot({ intervalMs: everyMs });
 const having = (...modifiers: readonly s.Modifier[]) => s.having(healthy, ...modifiers);
 const core = { intervalMs: everyMs, profile: 'minimal' } as const;
 const settings = { ...s.patroniSettings, synchronousMode: 'off' } as const;
-const sick = (...members: readonly string[]) =>
+const markMasterDown = (...members: readonly string[]) =>
   members.map((name) =>
-    s.claiming('sentinel', name, ({ masters }) => ({
+    s.withMemberStatus('sentinel', name, ({ masters }) => ({
       masters: masters.map((master) => ({
         ...master,
         sdown: true,
@@ -35,7 +42,7 @@ const sick = (...members: readonly string[]) =>
   );
 
 /** Makes a member's probe fail with the given problem. */
-const answering =
+const failingWith =
   (member: string, kind: Problem['kind'], message: string): s.Modifier =>
   (snapshot) =>
     JSON.parse(JSON.stringify(snapshot), (_, row) =>
@@ -54,36 +61,40 @@ const situations: readonly Snapshot[] = [
   having(s.stopped('etcd1')),
   having(s.stopped('etcd1'), s.stopped('etcd2'), s.leaderless('etcd3'), s.noLeader),
   having(s.leaderless('etcd1', 'etcd2', 'etcd3')),
-  having(s.claiming('etcd', 'etcd3', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] }))),
+  having(s.withMemberStatus('etcd', 'etcd3', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] }))),
   // Patroni
   having(s.paused('patroni2')),
   having(s.noLeader, s.stopped('patroni2', 0)),
   having(
     s.silent('patroni1', 2_000),
     s.postgresRefusing('patroni3'),
-    s.claiming('patroni', 'patroni3', () => ({ pendingRestart: true, replicationState: null, state: 'starting' })),
+    s.withMemberStatus('patroni', 'patroni3', () => ({
+      pendingRestart: true,
+      replicationState: null,
+      state: 'starting',
+    })),
   ),
   having(
     ...['patroni1', 'patroni2', 'patroni3'].map((name) =>
-      s.claiming('patroni', name, ({ cluster }) => ({
+      s.withMemberStatus('patroni', name, ({ cluster }) => ({
         paused: true,
         cluster: cluster && { ...cluster, paused: true },
       })),
     ),
   ),
   // Redis and Sentinel
-  having(s.stopped('redis1'), ...sick('sentinel1', 'sentinel2', 'sentinel3')),
+  having(s.stopped('redis1'), ...markMasterDown('sentinel1', 'sentinel2', 'sentinel3')),
   having(s.twoMasters()),
   having(s.missing('sentinel2'), s.refusing('sentinel3')),
   having(
-    s.claiming('redis', 'redis2', () => ({ link: 'down', loading: true })),
-    s.claiming('sentinel', 'sentinel1', () => ({ tilt: true })),
+    s.withMemberStatus('redis', 'redis2', () => ({ link: 'down', loading: true })),
+    s.withMemberStatus('sentinel', 'sentinel1', () => ({ tilt: true })),
   ),
   // containers and engine
   having(
     s.starting('redis3'),
-    s.containing('backend', { health: 'unhealthy', restarts: 4 }),
-    s.containing('etcd2', { state: 'restarting', restarts: 7 }),
+    s.withContainerFields('backend', { health: 'unhealthy', restarts: 4 }),
+    s.withContainerFields('etcd2', { state: 'restarting', restarts: 7 }),
   ),
   s.having(healthy, s.engineLost(0)),
   // other stacks
@@ -91,83 +102,83 @@ const situations: readonly Snapshot[] = [
   s.healthySnapshot({ ...core, profile: 'backend', etcd: null, sentinel: null }),
   s.having(
     s.healthySnapshot({ intervalMs: everyMs }, { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] }),
-    s.claiming('patroni', 'patroni2', () => ({ settings })),
+    s.withMemberStatus('patroni', 'patroni2', () => ({ settings })),
   ),
   s.healthySnapshot({ ...core, profile: null, containers: [], etcd: null, patroni: null, redis: null, sentinel: null }),
   having(
-    s.claiming('etcd', 'etcd3', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'CORRUPT' }] })),
+    s.withMemberStatus('etcd', 'etcd3', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'CORRUPT' }] })),
     s.postgres('patroni2', { readOnly: true }),
-    s.claiming('redis', 'redis1', () => ({ full: 'memory' as const })),
-    s.claiming('sentinel', 'sentinel1', ({ masters }) => ({
+    s.withMemberStatus('redis', 'redis1', () => ({ full: 'memory' as const })),
+    s.withMemberStatus('sentinel', 'sentinel1', ({ masters }) => ({
       masters: masters.map((one) => ({ ...one, sdown: true })),
     })),
   ),
   having(
-    s.claiming('etcd', 'etcd3', () => ({ leaderId: s.etcdId('etcd1'), term: 3 })),
+    s.withMemberStatus('etcd', 'etcd3', () => ({ leaderId: s.etcdId('etcd1'), term: 3 })),
     s.postgres('patroni2', { waitingForSync: 3, replication: [] }),
-    s.claiming('redis', 'redis1', () => ({ full: 'disk' as const })),
-    s.claiming('sentinel', 'sentinel3', ({ masters }) => ({
+    s.withMemberStatus('redis', 'redis1', () => ({ full: 'disk' as const })),
+    s.withMemberStatus('sentinel', 'sentinel3', ({ masters }) => ({
       masters: masters.map((one) => ({ ...one, address: s.redisAddress('redis2') })),
     })),
   ),
   having(
-    s.claiming('etcd', 'etcd3', () => ({ raftIndex: 200, appliedIndex: 200 })),
+    s.withMemberStatus('etcd', 'etcd3', () => ({ raftIndex: 200, appliedIndex: 200 })),
     s.postgres('patroni2', { inRecovery: true }),
-    s.claiming('redis', 'redis1', () => ({ full: 'snapshot' as const })),
+    s.withMemberStatus('redis', 'redis1', () => ({ full: 'snapshot' as const })),
     ...['sentinel1', 'sentinel2', 'sentinel3'].map((name) => s.silent(name, 9_000)),
   ),
   having(
-    s.claiming('etcd', 'etcd2', ({ roster }) => ({ roster: roster?.slice(0, 2) ?? null })),
+    s.withMemberStatus('etcd', 'etcd2', ({ roster }) => ({ roster: roster?.slice(0, 2) ?? null })),
     s.postgres('patroni2', { waitingForSync: 2, held: { syncMs: 4_000 }, replication }),
-    s.claiming('redis', 'redis3', () => ({
+    s.withMemberStatus('redis', 'redis3', () => ({
       role: 'master' as const,
       masterAddress: null,
       link: null,
       full: 'replicas' as const,
     })),
-    s.claiming('sentinel', 'sentinel2', ({ masters }) => ({
+    s.withMemberStatus('sentinel', 'sentinel2', ({ masters }) => ({
       masters: masters.map((one) => ({ ...one, usable: { ok: false, text: 'NOQUORUM 1 usable Sentinels' } })),
     })),
   ),
   having(
-    s.claiming('patroni', 'patroni3', () => ({ role: 'primary' })),
+    s.withMemberStatus('patroni', 'patroni3', () => ({ role: 'primary' })),
     s.postgres('patroni3', { inRecovery: false }),
-    s.claiming('redis', 'redis2', () => ({ masterAddress: s.redisAddress('redis3') })),
-    s.claiming('sentinel', 'sentinel1', ({ masters }) => ({
+    s.withMemberStatus('redis', 'redis2', () => ({ masterAddress: s.redisAddress('redis3') })),
+    s.withMemberStatus('sentinel', 'sentinel1', ({ masters }) => ({
       masters: masters.map((one) => ({ ...one, failoverInProgress: true, sentinels: [], replicas: [] })),
     })),
   ),
   having(
-    s.claiming('patroni', 'patroni3', () => ({ role: 'primary' })),
+    s.withMemberStatus('patroni', 'patroni3', () => ({ role: 'primary' })),
     s.postgres('patroni2', {
       held: {
         full: true,
         locks: { sessions: 4, ms: 8_000, by: { pid: 71, application: 'app', state: 'active', ms: 9_000 } },
       },
     }),
-    s.claiming('redis', 'redis1', () => ({ offset: 9e7, replicas: [] })),
+    s.withMemberStatus('redis', 'redis1', () => ({ offset: 9e7, replicas: [] })),
   ),
   having(...[1, 2, 3].flatMap((n) => ['etcd', 'patroni', 'redis'].map((name) => s.silent(name + n, 9_000)))),
   having(
-    answering('etcd1', 'unauthorized', 'invalid user name or password'),
-    answering('patroni1', 'garbage', 'no JSON'),
-    answering('patroni2', 'timeout', 'no answer within 1000 ms'),
-    answering('redis2', 'closed', 'connection closed'),
-    answering('redis3', 'rejected', 'NOPERM'),
-    answering('sentinel1', 'unreachable', 'no route to host'),
+    failingWith('etcd1', 'unauthorized', 'invalid user name or password'),
+    failingWith('patroni1', 'garbage', 'no JSON'),
+    failingWith('patroni2', 'timeout', 'no answer within 1000 ms'),
+    failingWith('redis2', 'closed', 'connection closed'),
+    failingWith('redis3', 'rejected', 'NOPERM'),
+    failingWith('sentinel1', 'unreachable', 'no route to host'),
   ),
   having(
     s.stopped('etcd3'),
-    s.containing('etcd3', { state: 'dead' }),
+    s.withContainerFields('etcd3', { state: 'dead' }),
     s.stopped('patroni1'),
-    s.containing('patroni1', { state: 'created', exitCode: null }),
+    s.withContainerFields('patroni1', { state: 'created', exitCode: null }),
     s.stopped('redis2'),
-    s.containing('redis2', { state: 'removing' }),
-    s.containing('sentinel1', { health: 'unhealthy' }),
+    s.withContainerFields('redis2', { state: 'removing' }),
+    s.withContainerFields('sentinel1', { health: 'unhealthy' }),
   ),
   having(
     ...['patroni1', 'patroni2', 'patroni3'].map((name) =>
-      s.claiming('patroni', name, ({ cluster }) => ({
+      s.withMemberStatus('patroni', name, ({ cluster }) => ({
         role: 'replica',
         cluster: cluster && {
           ...cluster,
@@ -178,19 +189,25 @@ const situations: readonly Snapshot[] = [
       })),
     ),
     ...['redis1', 'redis2', 'redis3'].map((name) =>
-      s.claiming('redis', name, () => ({ role: 'slave' as const, link: 'up', masterAddress: elsewhere.address })),
+      s.withMemberStatus('redis', name, () => ({
+        role: 'slave' as const,
+        link: 'up',
+        masterAddress: elsewhere.address,
+      })),
     ),
     ...['sentinel1', 'sentinel2', 'sentinel3'].map((name) =>
-      s.claiming('sentinel', name, ({ masters }) => ({ masters: masters.map((one) => ({ ...one, ...elsewhere })) })),
+      s.withMemberStatus('sentinel', name, ({ masters }) => ({
+        masters: masters.map((one) => ({ ...one, ...elsewhere })),
+      })),
     ),
   ),
   having(
     s.stopped('etcd1'),
     s.stopped('etcd2'),
     s.leaderless('etcd3'),
-    s.claiming('patroni', 'patroni2', () => ({ failsafe: true })),
+    s.withMemberStatus('patroni', 'patroni2', () => ({ failsafe: true })),
     s.stopped('redis1'),
-    ...['redis2', 'redis3'].map((name) => s.claiming('redis', name, () => ({ neverMaster: true as const }))),
+    ...['redis2', 'redis3'].map((name) => s.withMemberStatus('redis', name, () => ({ neverMaster: true as const }))),
   ),
   having(
     s.stopped('patroni1'),
@@ -208,7 +225,7 @@ const situations: readonly Snapshot[] = [
 ];
 
 /** Shifts all timestamps in a snapshot by `ms`, except the start times of containers. */
-const later = (snapshot: Snapshot, ms: number): Snapshot =>
+const shiftTime = (snapshot: Snapshot, ms: number): Snapshot =>
   JSON.parse(JSON.stringify(snapshot), (key, value) =>
     typeof value === 'number' && Math.abs(value - s.now) < 86_400_000 && key !== 'startedAt' ? value + ms : value,
   );
@@ -222,8 +239,8 @@ const recorder = startRecorder({
   store,
   now: () => s.now,
   version: '0.1.0',
-  drillReports(tell) {
-    for (const one of [patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed]) tell(one);
+  drillReports(emit) {
+    for (const one of [patroniLeaderKill, redisFailover, inconclusiveReport, notRunReport, cascade, failed]) emit(one);
     return { close: async () => {} };
   },
   onEnd(error) {
@@ -232,7 +249,7 @@ const recorder = startRecorder({
 });
 let previous: Parameters<typeof eventsBetween>[0] = null;
 for (const [index, wanted] of situations.flatMap((situation) => [healthy, situation]).entries()) {
-  const snapshot = later(wanted, index * everyMs);
+  const snapshot = shiftTime(wanted, index * everyMs);
   const report = assess(snapshot);
   const { events, known } = eventsBetween(previous, report, snapshot.at);
   log.add(events, snapshot.at, () => snapshot.at);

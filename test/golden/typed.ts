@@ -10,11 +10,11 @@ import { enableCompileCache } from 'node:module';
 const cli = new URL('../../dist/bundle/cli.js', import.meta.url);
 const { stdout, stderr } = process;
 const print = stdout.write.bind(stdout);
-const told: string[] = [];
+const transcripts: string[] = [];
 enableCompileCache();
 
 /** Replaces a stream's `write`, whose last argument may be a completion callback. */
-const into = (lines: string[], mark: string) =>
+const captureWrites = (lines: string[], mark: string) =>
   ((text: string | Uint8Array, ...rest: readonly unknown[]): boolean => {
     lines.push(
       Buffer.from(text as string)
@@ -29,10 +29,10 @@ const into = (lines: string[], mark: string) =>
 for (const [index, line] of process.argv.slice(2).entries()) {
   const printed: string[] = [];
   process.argv = [process.execPath, 'paws-top', ...line.split(' ')];
-  stdout.write = into(printed, '');
-  stderr.write = into(printed, '2> ');
-  process.exit = ((code: number) => told.push(`$ paws-top ${line}\n${printed.join('')}exit ${code}\n`)) as never;
+  stdout.write = captureWrites(printed, '');
+  stderr.write = captureWrites(printed, '2> ');
+  process.exit = ((code: number) => transcripts.push(`$ paws-top ${line}\n${printed.join('')}exit ${code}\n`)) as never;
   for (const stream of [stdout, stderr]) stream.removeAllListeners('error');
   await import(`${cli}?${index}`);
 }
-print(told.join('\n'));
+print(transcripts.join('\n'));

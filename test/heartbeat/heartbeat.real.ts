@@ -4,17 +4,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { inside, sql } from '../helpers/drill.ts';
+import { execInService, sql } from '../helpers/drill.ts';
 import { markersSql } from '../helpers/markers.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
-import { ensureStack, eventually, okReport, ours } from '../helpers/stack.ts';
+import { ensureStack, eventually, okReport, projectArgs } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
 /** Starts a long-running paws-top process, which writes heartbeats as the screen does. */
-function watching(): ChildProcess {
+function startMonitor(): ChildProcess {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-beat-'));
-  const child = spawn(process.execPath, [cli, 'record', join(folder, 'recording'), ...ours], {
+  const child = spawn(process.execPath, [cli, 'record', join(folder, 'recording'), ...projectArgs], {
     env: plainEnvironment(),
     stdio: 'ignore',
   });
@@ -28,32 +28,32 @@ function watching(): ChildProcess {
 test('the next paws-top removes the large object and hash field left by a killed one, and cleans up its own', async () => {
   const { patroni, redis } = await okReport();
   /** Returns which of these processes have heartbeat entries. Other paws-top processes may be running too. */
-  const left = async (...children: readonly ChildProcess[]) => {
+  const entriesOf = async (...children: readonly ChildProcess[]) => {
     const rows = decodeURIComponent(await sql(patroni?.leader ?? '', markersSql('heartbeat', 3)));
     const hash = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli hkeys paws-top:heartbeat | cat';
-    const fields = await inside(redis?.master ?? '', hash);
+    const fields = await execInService(redis?.master ?? '', hash);
     const ofThem = (text: string) => children.filter(({ pid }) => text.includes(`/${pid}/`)).map(({ pid }) => pid);
     return { rows: ofThem(rows), fields: ofThem(fields) };
   };
-  const beats = (child: ChildProcess) =>
+  const waitForHeartbeat = (child: ChildProcess) =>
     eventually(async () => {
-      const { rows, fields } = await left(child);
+      const { rows, fields } = await entriesOf(child);
       return rows.length === 1 && fields.length === 1 ? true : null;
     }, 20_000);
 
-  const first = watching();
-  await beats(first);
+  const first = startMonitor();
+  await waitForHeartbeat(first);
   first.kill('SIGKILL');
   await once(first, 'exit');
-  expect(await left(first)).toEqual({ rows: [first.pid], fields: [first.pid] });
+  expect(await entriesOf(first)).toEqual({ rows: [first.pid], fields: [first.pid] });
 
-  const second = watching();
-  await beats(second);
+  const second = startMonitor();
+  await waitForHeartbeat(second);
   await eventually(async () => {
-    const { rows, fields } = await left(first);
+    const { rows, fields } = await entriesOf(first);
     return rows.length + fields.length === 0 ? true : null;
   }, 5_000);
   second.kill('SIGINT');
   await once(second, 'exit');
-  expect(await left(first, second)).toEqual({ rows: [], fields: [] });
+  expect(await entriesOf(first, second)).toEqual({ rows: [], fields: [] });
 });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { Access } from '../../source/engine/types.ts';
-import { prove } from '../../source/heartbeat/proof.ts';
+import { sendTestWrite } from '../../source/heartbeat/proof.ts';
 
-const way = (system: string, endpoint: object | null): Access =>
+const accessWith = (system: string, endpoint: object | null): Access =>
   ({
     member: { system, name: 'one' },
     endpoint,
@@ -14,7 +14,7 @@ const way = (system: string, endpoint: object | null): Access =>
 test.each(['patroni', 'redis', 'sentinel'])(
   '%s: the result is null if the test write cannot be sent',
   async (system) => {
-    expect(await prove(way(system, null))).toBeNull();
-    expect(await prove(way(system, { via: 'published', host: '127.0.0.1', port: 1 }))).toBeNull();
+    expect(await sendTestWrite(accessWith(system, null))).toBeNull();
+    expect(await sendTestWrite(accessWith(system, { via: 'published', host: '127.0.0.1', port: 1 }))).toBeNull();
   },
 );

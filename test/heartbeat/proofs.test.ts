@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Beat } from '../../source/base/heartbeat.ts';
+import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import type { Discovered } from '../../source/engine/types.ts';
 import { createHeartbeat } from '../../source/monitor/heartbeat.ts';
 import { report } from '../../source/stack/assess.ts';
@@ -11,7 +11,7 @@ test('only an acknowledged test write clears an earlier failed one', async () =>
   const name = healthy.patroni?.leader ?? '';
   const failed = { member: name, since: 1, why: 'refused' };
   const acknowledged = { member: name, since: null, why: null };
-  const answers: (Beat | null)[] = [failed, null, acknowledged];
+  const answers: (HeartbeatState | null)[] = [failed, null, acknowledged];
   const options = { open: null, openProof: async () => async () => answers.shift() ?? null, everywhere: true };
   const heartbeat = createHeartbeat(
     options,

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import type { Beat } from '../../source/base/heartbeat.ts';
+import type { HeartbeatState } from '../../source/base/heartbeat.ts';
 import { report } from '../../source/stack/assess.ts';
-import { incidentBrief, incidentText } from '../../source/stack/incident-text.ts';
+import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 import * as h from '../helpers/snapshots.ts';
@@ -10,7 +10,7 @@ import * as h from '../helpers/snapshots.ts';
 const healthy = h.healthySnapshot();
 const beating = (system: 'patroni' | 'redis', member: string, silentMs: number | null, why = 'no answer') => {
   const since = silentMs === null ? null : healthy.at - silentMs;
-  const beat: Beat = { member, since, why: since === null ? null : why };
+  const beat: HeartbeatState = { member, since, why: since === null ? null : why };
   return report({ ...healthy, heartbeat: { [system]: beat } });
 };
 const texts = (of: ReturnType<typeof report>) => of.verdict.reasons.map(({ text }) => text);
@@ -36,10 +36,10 @@ test('a Redis master that acknowledges no writes is down', () => {
 });
 
 test('an acknowledged write proves that the cluster is writable even if PostgreSQL could not be queried', () => {
-  const unasked = h.having(healthy, h.silent('patroni2'));
-  expect(report(unasked).patroni?.writable).toBeNull();
-  const beat: Beat = { member: 'patroni2', since: null, why: null };
-  expect(report({ ...unasked, heartbeat: { patroni: beat } }).patroni?.writable).toBe(true);
+  const unresponsive = h.having(healthy, h.silent('patroni2'));
+  expect(report(unresponsive).patroni?.writable).toBeNull();
+  const beat: HeartbeatState = { member: 'patroni2', since: null, why: null };
+  expect(report({ ...unresponsive, heartbeat: { patroni: beat } }).patroni?.writable).toBe(true);
 });
 
 /** The events of a killed Redis master. `at` is in seconds. */
@@ -99,10 +99,10 @@ const redisKill = (lostMs: number): StackEvent[] =>
 test('an incident reports the downtime measured by writes, and whether acknowledged writes were lost', () => {
   const [kept] = incidentsOf(redisKill(0));
   expect(kept).toMatchObject({ outageMs: 3_400, lostMs: 0 });
-  expect(kept && incidentText(kept)).toBe(
+  expect(kept && formatIncident(kept)).toBe(
     'redis1 killed → 3.4 s without a master → no acknowledged write lost → redundant after 10 s',
   );
   const [lost] = incidentsOf(redisKill(2_000));
-  expect(lost && incidentText(lost)).toContain(' → the writes of 2 s lost → ');
-  expect(lost && incidentBrief(lost)).toBe('redis1 killed · 3.4 s out · writes of 2 s lost · ok after 10 s');
+  expect(lost && formatIncident(lost)).toContain(' → the writes of 2 s lost → ');
+  expect(lost && formatIncidentBrief(lost)).toBe('redis1 killed · 3.4 s out · writes of 2 s lost · ok after 10 s');
 });

@@ -1,26 +1,33 @@
 import { createActions } from '../../source/actions/actions.ts';
-import { openCatalogue } from '../../source/actions/catalogue.ts';
-import type { Action, ActionProgress, Actions, Preview, Seen, Target } from '../../source/systems/kit/types.ts';
+import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
+import type {
+  Action,
+  ActionController,
+  ActionPreview,
+  ActionProgress,
+  StackState,
+  Target,
+} from '../../source/systems/kit/types.ts';
 import { eventually } from './stack.ts';
-import { withMeans } from './stack-means.ts';
+import { withActionDependencies } from './stack-means.ts';
 
-const catalogue = await openCatalogue();
+const catalogue = await loadActionCatalogue();
 
 /** Runs actions on the real stack, as the screen does. */
-export type Acting = {
+export type ActionDriver = {
   /** The messages that were sent to the timeline. */
   readonly told: readonly string[];
-  readonly seen: () => Seen;
+  readonly seen: () => StackState;
   /** Resolves when the stack state satisfies the condition. */
-  readonly until: (fulfilled: (seen: Seen) => boolean, what: string) => Promise<Seen>;
+  readonly until: (fulfilled: (seen: StackState) => boolean, what: string) => Promise<StackState>;
   /** Runs an action with the given choice, or else the first one, as a user would. Resolves with the outcome. */
-  readonly act: (id: string, how?: How) => Promise<Acted>;
+  readonly act: (id: string, how?: ActionOptions) => Promise<ActionRunResult>;
 };
-type How = { readonly on?: string; readonly input?: string; readonly choice?: string };
-type Acted = { readonly preview: Preview; readonly progress: ActionProgress; readonly ms: number };
+type ActionOptions = { readonly on?: string; readonly input?: string; readonly choice?: string };
+type ActionRunResult = { readonly preview: ActionPreview; readonly progress: ActionProgress; readonly ms: number };
 
-export async function withActions<T>(use: (acting: Acting) => Promise<T>, project?: string): Promise<T> {
-  return withMeans((means) => {
+export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, project?: string): Promise<T> {
+  return withActionDependencies((means) => {
     const told: string[] = [];
     const actions = createActions({
       table: () => catalogue,
@@ -30,7 +37,7 @@ export async function withActions<T>(use: (acting: Acting) => Promise<T>, projec
       more: async () => [],
       open: async () => ({ means, close: async () => {} }),
     });
-    const seen = (): Seen => {
+    const seen = (): StackState => {
       const now = means.seen();
       if (now === null) throw new Error('nothing is seen');
       return now;
@@ -56,21 +63,21 @@ export async function withActions<T>(use: (acting: Acting) => Promise<T>, projec
   }, project);
 }
 
-function targetOf({ scope, system }: Action, on: string | null, { snapshot }: Seen): Target {
+function targetOf({ scope, system }: Action, on: string | null, { snapshot }: StackState): Target {
   if (on === null) return { name: system ?? snapshot.stack, system, member: null, container: null };
   const container = snapshot.containers.find(({ service }) => service === on)?.name ?? null;
   return { name: on, system, member: scope === 'member' ? on : null, container };
 }
 
-function ended({ progress }: Actions): Promise<ActionProgress> {
+function ended({ progress }: ActionController): Promise<ActionProgress> {
   return new Promise((resolve) => {
-    const look = () => {
+    const check = () => {
       const now = progress.get();
       if (now === null || now.endedAt === null) return;
       unsubscribe();
       resolve(now);
     };
-    const unsubscribe = progress.subscribe(look);
-    look();
+    const unsubscribe = progress.subscribe(check);
+    check();
   });
 }

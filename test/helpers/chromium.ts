@@ -27,7 +27,7 @@ function has(name: string): boolean {
   }
 }
 
-type Answer = {
+type DevToolsMessage = {
   id?: number;
   method?: string;
   params?: Record<string, unknown>;
@@ -59,21 +59,21 @@ export async function openPage(browser: string, url: string): Promise<Page> {
     number,
     { resolve: (result: Record<string, unknown>) => void; reject: (error: Error) => void }
   >();
-  const listeners = new Set<(answer: Answer) => void>();
+  const listeners = new Set<(message: DevToolsMessage) => void>();
   void ended.then(() => {
     for (const { reject } of waiting.values()) reject(new Error('Chromium ended'));
   });
 
-  let half = '';
+  let buffered = '';
   read.setEncoding('utf8').on('data', (text: string) => {
-    const parts = (half + text).split('\0');
-    half = parts.pop() ?? '';
+    const parts = (buffered + text).split('\0');
+    buffered = parts.pop() ?? '';
     for (const part of parts) {
-      const answer = JSON.parse(part) as Answer;
-      for (const listener of listeners) listener(answer);
-      const asked = waiting.get(answer.id ?? 0);
-      if (answer.error) asked?.reject(new Error(JSON.stringify(answer.error)));
-      else asked?.resolve(answer.result ?? {});
+      const message = JSON.parse(part) as DevToolsMessage;
+      for (const listener of listeners) listener(message);
+      const pending = waiting.get(message.id ?? 0);
+      if (message.error) pending?.reject(new Error(JSON.stringify(message.error)));
+      else pending?.resolve(message.result ?? {});
     }
   });
   let last = 0;

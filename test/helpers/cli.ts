@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { cli, plainEnvironment } from './pty.ts';
 
-export type Finished = {
+export type CliResult = {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
@@ -21,7 +21,7 @@ export type CliOptions = {
 };
 
 /** Runs the built CLI to completion, without a terminal. Never rejects because of an exit code. */
-export async function runCli(args: readonly string[], options: CliOptions = {}): Promise<Finished> {
+export async function runCli(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
   const begun = performance.now();
   const child = spawn(options.command ?? process.execPath, options.command ? args : [cli, ...args], {
     cwd: options.cwd ?? process.cwd(),

@@ -1,20 +1,20 @@
 /** Sample drill reports modelled on the real stack, one for each kind of outcome. */
-import type { DrillReport, Lane, Prediction, SystemResult } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport, Prediction, SystemResult, WriteLane } from '../../source/systems/kit/drills/types.ts';
 
-type Outcome = 'acked' | 'failed' | 'indeterminate';
+type WriteOutcome = 'acked' | 'failed' | 'indeterminate';
 /** The outcome of the writes sent in a period. Times are relative to the injection. */
 type Stretch = {
   readonly fromMs: number;
   readonly toMs: number;
-  readonly outcome: Outcome;
+  readonly outcome: WriteOutcome;
   readonly perSlice?: number;
 };
 
 /** Builds a lane of two writes per 100 ms, all acknowledged except in the given periods. */
-function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []): Lane {
+function lane(fromMs: number, toMs: number, stretches: readonly Stretch[] = []): WriteLane {
   const sliceMs = 100;
   const slices = Array.from({ length: Math.round((toMs - fromMs) / sliceMs) }, (_, index) => fromMs + index * sliceMs);
-  const ends = (outcome: Outcome) =>
+  const ends = (outcome: WriteOutcome) =>
     slices.map((at) => {
       const stretch = stretches.find((one) => at >= one.fromMs && at < one.toMs);
       return (stretch?.outcome ?? 'acked') === outcome ? (stretch?.perSlice ?? 2) : 0;
@@ -173,7 +173,7 @@ export const redisFailover: DrillReport = {
 };
 
 /** The final read failed, so the data loss is unknown. */
-export const inconclusive: DrillReport = {
+export const inconclusiveReport: DrillReport = {
   schema: 1,
   drill: 'patroni-leader-pause',
   does: 'Freezes the container of the Patroni leader (SIGSTOP to every process) until another leads.',
@@ -221,7 +221,7 @@ export const inconclusive: DrillReport = {
 };
 
 /** A precondition was not met, so the drill did not run. */
-export const notRun: DrillReport = {
+export const notRunReport: DrillReport = {
   schema: 1,
   drill: 'etcd-leader-kill',
   does: 'Kills the container of the etcd leader (SIGKILL) and holds it down until another leads.',
@@ -340,20 +340,24 @@ export const failed: DrillReport = {
 };
 
 /** Repeated runs of the same drill with slightly different timings, newest last. */
-export const runs: readonly DrillReport[] = [20_648, 19_420, 22_910, 21_004, 20_115].map((writableMs, index) => {
-  const startedAt = Date.UTC(2026, 1, 11, 9, 14 + 3 * index, 2, 117);
-  const iso = (ms: number) => new Date(startedAt + ms).toISOString();
-  return {
-    ...patroniLeaderKill,
-    startedAt: iso(0),
-    injectedAt: iso(3_285),
-    endedAt: iso(writableMs + 16_000),
-    systems: patroniLeaderKill.systems.map((result) => ({
-      ...result,
-      lane: lane(-3_000, 30_000, [{ fromMs: 0, toMs: Math.floor(writableMs / 100) * 100, outcome: 'failed' as const }]),
-      phases: { ...result.phases, electedMs: writableMs - 1_300, writableMs, redundantMs: writableMs + 6_800 },
-      outageMs: writableMs + 53,
-    })),
-    why: `patroni writable after ${(writableMs / 1000).toFixed(1)} s (target 60 s, predicted 18–24 s), no acknowledged write lost.`,
-  };
-});
+export const repeatedRunReports: readonly DrillReport[] = [20_648, 19_420, 22_910, 21_004, 20_115].map(
+  (writableMs, index) => {
+    const startedAt = Date.UTC(2026, 1, 11, 9, 14 + 3 * index, 2, 117);
+    const iso = (ms: number) => new Date(startedAt + ms).toISOString();
+    return {
+      ...patroniLeaderKill,
+      startedAt: iso(0),
+      injectedAt: iso(3_285),
+      endedAt: iso(writableMs + 16_000),
+      systems: patroniLeaderKill.systems.map((result) => ({
+        ...result,
+        lane: lane(-3_000, 30_000, [
+          { fromMs: 0, toMs: Math.floor(writableMs / 100) * 100, outcome: 'failed' as const },
+        ]),
+        phases: { ...result.phases, electedMs: writableMs - 1_300, writableMs, redundantMs: writableMs + 6_800 },
+        outageMs: writableMs + 53,
+      })),
+      why: `patroni writable after ${(writableMs / 1000).toFixed(1)} s (target 60 s, predicted 18–24 s), no acknowledged write lost.`,
+    };
+  },
+);

@@ -2,12 +2,12 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stackDir, stateDir } from '../../source/engine/state-dir.ts';
-import type { DrillReport, Measured, SystemResult } from '../../source/systems/kit/drills/types.ts';
+import type { DrillReport, MeasuredSystem, SystemResult } from '../../source/systems/kit/drills/types.ts';
 import { markersSql } from './markers.ts';
 import { cli, plainEnvironment } from './pty.ts';
-import { containerOf, docker, eventually, ours, project } from './stack.ts';
+import { containerOf, docker, eventually, project, projectArgs } from './stack.ts';
 
-export type Drilled = {
+export type DrillProcessResult = {
   /** The exit code, or 128 + n if an uncaught signal ended the process, as in a shell. */
   readonly code: number;
   /** null if the process printed no report. */
@@ -26,25 +26,25 @@ export type RunningDrill = {
   end(): Promise<void>;
   /** Resolves once the progress output matches. Rejects if the process exits first, or after `withinMs`. */
   says(condition: RegExp, withinMs?: number): Promise<void>;
-  readonly finished: Promise<Drilled>;
+  readonly finished: Promise<DrillProcessResult>;
 };
 
 /** Longer than any drill takes. After this the drill is interrupted with SIGINT, so that it heals its faults. */
-const usualPatienceMs = 200_000;
+const defaultTimeoutMs = 200_000;
 
 /** Starts `paws-top drill` on the test stack without a terminal, as in CI. */
-export function startDrill(args: readonly string[], patienceMs = usualPatienceMs): RunningDrill {
+export function startDrill(args: readonly string[], timeoutMs = defaultTimeoutMs): RunningDrill {
   const begun = performance.now();
-  const child = spawn(process.execPath, [cli, 'drill', ...args, ...ours], {
-    env: plainEnvironment(mark),
+  const child = spawn(process.execPath, [cli, 'drill', ...args, ...projectArgs], {
+    env: plainEnvironment(testProcessMarker),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const timer = setTimeout(() => child.kill('SIGINT'), patienceMs);
+  const timer = setTimeout(() => child.kill('SIGINT'), timeoutMs);
   let stdout = '';
   let stderr = '';
   let ended = false;
   const listeners = new Set<() => void>();
-  const tell = () => {
+  const notifyListeners = () => {
     for (const listener of listeners) listener();
   };
   // A chunk may end in the middle of a character.
@@ -53,17 +53,17 @@ export function startDrill(args: readonly string[], patienceMs = usualPatienceMs
   });
   child.stderr.setEncoding('utf8').on('data', (chunk: string) => {
     stderr += chunk;
-    tell();
+    notifyListeners();
   });
-  const finished = new Promise<Drilled>((resolve, reject) => {
+  const finished = new Promise<DrillProcessResult>((resolve, reject) => {
     child.once('error', reject);
     child.once('close', (code, signal) => {
       clearTimeout(timer);
       ended = true;
-      tell();
+      notifyListeners();
       const number = signal === null ? 0 : 128 + ({ SIGKILL: 9, SIGINT: 2, SIGTERM: 15 }[signal as string] ?? 0);
-      const [report, ms] = [reportIn(stdout), performance.now() - begun];
-      if (report !== null) process.stdout.write(`${figures(report)} ${Math.round(ms / 1000)} s in all\n`);
+      const [report, ms] = [parseReport(stdout), performance.now() - begun];
+      if (report !== null) process.stdout.write(`${formatSummary(report)} ${Math.round(ms / 1000)} s in all\n`);
       resolve({ code: code ?? number, report, stdout, stderr, ms });
     });
   });
@@ -78,38 +78,41 @@ export function startDrill(args: readonly string[], patienceMs = usualPatienceMs
     says: (condition, withinMs = 60_000) =>
       new Promise((resolve, reject) => {
         const settle = (finish: () => void) => {
-          clearTimeout(late);
-          listeners.delete(look);
+          clearTimeout(timeoutTimer);
+          listeners.delete(checkOutput);
           finish();
         };
-        const look = () => {
+        const checkOutput = () => {
           if (condition.test(stderr)) settle(resolve);
           else if (ended) settle(() => reject(new Error(`it ended without saying ${condition}:\n${stderr}`)));
         };
-        const late = setTimeout(
+        const timeoutTimer = setTimeout(
           () => settle(() => reject(new Error(`not within ${withinMs} ms: ${condition} in\n${stderr}`))),
           withinMs,
         );
-        listeners.add(look);
-        look();
+        listeners.add(checkOutput);
+        checkOutput();
       }),
     finished,
   };
 }
 
 /** Runs one drill non-interactively to completion. */
-export const drill = (id: string, ...flags: readonly string[]): Promise<Drilled> =>
+export const drill = (id: string, ...flags: readonly string[]): Promise<DrillProcessResult> =>
   startDrill([id, '--yes', '--json', ...flags]).finished;
 
 /** Runs one drill and requires a report. Throws with the program's output if there is none. */
-export async function drilled(id: string, ...flags: readonly string[]): Promise<Drilled & { report: DrillReport }> {
+export async function runDrillWithReport(
+  id: string,
+  ...flags: readonly string[]
+): Promise<DrillProcessResult & { report: DrillReport }> {
   const run = await drill(id, ...flags);
   if (run.report === null) throw new Error(`no report, exit ${run.code}:\n${run.stdout}${run.stderr}`);
   return { ...run, report: run.report };
 }
 
 /** Parses the first drill report from JSON output. Returns null if the output is not JSON. */
-function reportIn(text: string): DrillReport | null {
+function parseReport(text: string): DrillReport | null {
   try {
     const value = JSON.parse(text) as DrillReport | { readonly runs: readonly DrillReport[] };
     return 'runs' in value ? (value.runs[0] ?? null) : value;
@@ -118,14 +121,14 @@ function reportIn(text: string): DrillReport | null {
   }
 }
 
-export function resultOf(report: DrillReport, system: Measured): SystemResult {
+export function resultOf(report: DrillReport, system: MeasuredSystem): SystemResult {
   const result = report.systems.find((one) => one.system === system);
   if (result === undefined) throw new Error(`${report.drill} tells nothing of ${system}: ${report.why}`);
   return result;
 }
 
 /** Formats a summary of a drill run for the test log. */
-function figures({ drill: id, verdict, why, systems }: DrillReport): string {
+function formatSummary({ drill: id, verdict, why, systems }: DrillReport): string {
   const lines = systems.map(({ system, phases, outageMs, writes, predicted, twoPrimariesMs }) =>
     [
       `  ${system}: writable ${phases.writableMs} ms (predicted ${predicted.minMs}–${predicted.maxMs})`,
@@ -137,7 +140,7 @@ function figures({ drill: id, verdict, why, systems }: DrillReport): string {
 }
 
 /** Runs a shell command in a member's container, whose environment has the passwords, and returns its output. */
-export async function inside(service: string, script: string): Promise<string> {
+export async function execInService(service: string, script: string): Promise<string> {
   const container = await containerOf(service);
   const exec = await container.exec({
     Cmd: ['timeout', '10', 'sh', '-c', script],
@@ -156,7 +159,7 @@ export async function inside(service: string, script: string): Promise<string> {
 
 /** Runs SQL on a member's PostgreSQL over TCP, like an ordinary client. */
 export const sql = (service: string, statement: string): Promise<string> =>
-  inside(
+  execInService(
     service,
     `PGCONNECT_TIMEOUT=2 PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -P pager=off -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d postgres -c "${statement}"`,
   );
@@ -174,7 +177,7 @@ export function journalFiles(): readonly string[] {
 }
 
 /** Describes everything that a drill failed to clean up on the test stack. Gives the watchdog time to exit. */
-export async function leftovers(): Promise<readonly string[]> {
+export async function findDrillLeftovers(): Promise<readonly string[]> {
   const patroni = ['patroni1', 'patroni2', 'patroni3'];
   const redis = ['redis1', 'redis2', 'redis3'];
   // Check only ledger keys: a running monitor may write heartbeat keys, which have their own test.
@@ -182,18 +185,18 @@ export async function leftovers(): Promise<readonly string[]> {
   const filters = { label: [`paws-top.helper=${project}`] };
   const found = await Promise.all([
     ...patroni.map(async (name) => ((await sql(name, markersSql('ledger'))) === '' ? [] : [`test writes on ${name}`])),
-    ...redis.map(async (name) => lines(await inside(name, keys)).map((key) => `key ${key} on ${name}`)),
-    inside('etcd1', 'etcdctl get --prefix paws-top/ --keys-only').then(lines),
+    ...redis.map(async (name) => lines(await execInService(name, keys)).map((key) => `key ${key} on ${name}`)),
+    execInService('etcd1', 'etcdctl get --prefix paws-top/ --keys-only').then(lines),
     docker.listContainers({ all: true, filters }).then((all) => all.map(({ Names }) => `container ${Names.join()}`)),
     ...patroni.map(async (name) => {
       const { NetworkSettings } = await (await containerOf(name)).inspect();
       const networks = Object.keys(NetworkSettings.Networks);
       return networks.length === 1 ? [] : [`${name} is on ${networks.join(', ')}`];
     }),
-    ...['drilling', 'healing'].map(async (lock) => claims(lock).map((name) => `lock ${lock}/${name}`)),
+    ...['drilling', 'healing'].map(async (lock) => liveLockHolders(lock).map((name) => `lock ${lock}/${name}`)),
     Promise.resolve(journalFiles()),
-    eventually(() => (processes().length === 0 ? [] : null), 5_000).catch(() =>
-      processes().map((pid) => `process ${pid}`),
+    eventually(() => (markedProcesses().length === 0 ? [] : null), 5_000).catch(() =>
+      markedProcesses().map((pid) => `process ${pid}`),
     ),
   ]);
   return found.flat();
@@ -202,7 +205,7 @@ export async function leftovers(): Promise<readonly string[]> {
 const lines = (text: string): readonly string[] => text.split('\n').filter(Boolean);
 
 /** Lists a lock's live holders. Entries of dead processes block nothing, and the next process removes them. */
-function claims(lock: string): readonly string[] {
+function liveLockHolders(lock: string): readonly string[] {
   try {
     return readdirSync(join(stackDir(process.env, project), lock)).filter((name) =>
       existsSync(`/proc/${Number.parseInt(name, 10)}`),
@@ -213,16 +216,16 @@ function claims(lock: string): readonly string[] {
 }
 
 /** An environment marker for processes that a test starts. Their children, including the watchdog, inherit it. */
-export const mark = { PAWS_TOP_TESTED_BY: String(process.pid) };
+export const testProcessMarker = { PAWS_TOP_TESTED_BY: String(process.pid) };
 
 /** Lists the running processes that have the marker. Their arguments cannot be used: a process title overwrites them. */
-export function processes(): readonly number[] {
+export function markedProcesses(): readonly number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
     .filter((pid) => {
       try {
         const variables = readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0');
-        return variables.includes(`PAWS_TOP_TESTED_BY=${mark.PAWS_TOP_TESTED_BY}`);
+        return variables.includes(`PAWS_TOP_TESTED_BY=${testProcessMarker.PAWS_TOP_TESTED_BY}`);
       } catch {
         return false; // exited meanwhile, or owned by another user
       }

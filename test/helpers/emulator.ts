@@ -1,7 +1,7 @@
 import xterm from '@xterm/headless';
 
 /** A terminal emulator that exposes the visible screen and any terminal modes that were not restored for the shell. */
-export function emulator(cols: number, rows: number) {
+export function createTerminalEmulator(cols: number, rows: number) {
   const terminal = new xterm.Terminal({ cols, rows, allowProposedApi: true, scrollback: 1000 });
   let cursorShown = true;
   for (const final of ['h', 'l']) {

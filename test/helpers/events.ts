@@ -1,15 +1,15 @@
 import type { StackEvent } from '../../source/base/events.ts';
 
 /** Builds an event, with defaults for all required fields. */
-export const eventOf = (said: Partial<StackEvent>): StackEvent => ({
+export const eventOf = (overrides: Partial<StackEvent>): StackEvent => ({
   id: 1,
   at: 0,
-  seenAt: said.at ?? 0,
+  seenAt: overrides.at ?? 0,
   source: 'docker',
   by: null,
   subject: null,
   level: 'info',
   text: '',
   fact: null,
-  ...said,
+  ...overrides,
 });

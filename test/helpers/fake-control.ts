@@ -1,11 +1,11 @@
-import type { Control } from '../../source/engine/types.ts';
+import type { ContainerControl } from '../../source/engine/types.ts';
 
 const refuse = async (): Promise<never> => {
   throw new Error('nothing here may change a container');
 };
 
 /** Rejects every call. For tests that must not change containers. */
-export const noControl: Control = {
+export const noControl: ContainerControl = {
   kill: refuse,
   stop: refuse,
   start: refuse,
@@ -20,26 +20,26 @@ export const noControl: Control = {
 };
 
 /** Records calls as lines (`kill c1`) and runs the matching function in `parts`, or does nothing. */
-export function fakeControl(parts: Partial<Control> = {}): { control: Control; calls: string[] } {
+export function fakeControl(parts: Partial<ContainerControl> = {}): { control: ContainerControl; calls: string[] } {
   const calls: string[] = [];
-  const noted =
-    <Args extends readonly unknown[], Result>(name: string, does: (...args: Args) => Promise<Result>) =>
+  const recorded =
+    <Args extends readonly unknown[], Result>(name: string, implementation: (...args: Args) => Promise<Result>) =>
     (...args: Args): Promise<Result> => {
       calls.push([name, ...args.map((arg) => (typeof arg === 'string' ? arg : JSON.stringify(arg)))].join(' '));
-      return does(...args);
+      return implementation(...args);
     };
   const nothing = async (): Promise<void> => {};
   const quiet = async () => ({ exitCode: 0, output: '' });
-  const control: Control = {
-    kill: noted('kill', parts.kill ?? nothing),
-    stop: noted('stop', parts.stop ?? nothing),
-    start: noted('start', parts.start ?? nothing),
-    restart: noted('restart', parts.restart ?? nothing),
-    pause: noted('pause', parts.pause ?? nothing),
-    unpause: noted('unpause', parts.unpause ?? nothing),
+  const control: ContainerControl = {
+    kill: recorded('kill', parts.kill ?? nothing),
+    stop: recorded('stop', parts.stop ?? nothing),
+    start: recorded('start', parts.start ?? nothing),
+    restart: recorded('restart', parts.restart ?? nothing),
+    pause: recorded('pause', parts.pause ?? nothing),
+    unpause: recorded('unpause', parts.unpause ?? nothing),
     networksOf: parts.networksOf ?? (async () => []),
-    disconnect: noted('disconnect', parts.disconnect ?? nothing),
-    connect: noted('connect', parts.connect ?? nothing),
+    disconnect: recorded('disconnect', parts.disconnect ?? nothing),
+    connect: recorded('connect', parts.connect ?? nothing),
     runBeside: parts.runBeside ?? quiet,
     command: parts.command ?? quiet,
   };

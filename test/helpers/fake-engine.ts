@@ -1,6 +1,6 @@
 import { PassThrough, Readable } from 'node:stream';
-import { publishedAt } from '../../source/engine/machine.ts';
-import type { ContainerDetails, Control, Engine, EngineEvent } from '../../source/engine/types.ts';
+import { reachPublishedAt } from '../../source/engine/machine.ts';
+import type { ContainerControl, ContainerDetails, Engine, EngineEvent } from '../../source/engine/types.ts';
 import { noControl } from './fake-control.ts';
 
 /** A scripted engine for timing tests: containers come and go, the event stream is lost, the engine hangs. */
@@ -29,7 +29,7 @@ type Hold = { asked: PromiseWithResolvers<void>; answer: PromiseWithResolvers<Co
 
 export function fakeEngine(
   initial: readonly ContainerDetails[],
-  control: Control = noControl,
+  control: ContainerControl = noControl,
   logs: Engine['logs'] = async () => ({ stream: Readable.from([]), framed: true, stampsParts: false }),
 ): FakeEngine {
   const containers = new Map(initial.map((details) => [details.container.id, details]));
@@ -66,7 +66,7 @@ export function fakeEngine(
   const engine: Engine = {
     address: 'fake:',
     local: false,
-    machine: { name: 'elsewhere', addresses: [], door: null, reach: publishedAt('127.0.0.1') },
+    machine: { name: 'elsewhere', addresses: [], door: null, reach: reachPublishedAt('127.0.0.1') },
     clientEnvironment: async () => ({}),
     version: async () => 'Docker 99',
     skew: async () => ({ ms: aheadMs, halfTripMs: 0 }),

@@ -41,7 +41,7 @@ export async function foreignStack(project: string, files: Files): Promise<void>
 }
 
 /** Starts a third-party stack for all tests of a file. */
-export function lastingStack(project: string, files: Files) {
+export function foreignStackForFile(project: string, files: Files) {
   const started = Promise.withResolvers<Started>();
   beforeAll(async () => started.resolve(await start(project, files)));
   afterAll(async () => (await started.promise).end());
@@ -49,17 +49,17 @@ export function lastingStack(project: string, files: Files) {
     folder: async (): Promise<string> => (await started.promise).folder,
     compose: async (...args: readonly string[]): Promise<string> => (await started.promise).compose(...args),
     /** Polls `status` until its report satisfies the predicate. */
-    told: (isSo: (report: Report) => boolean, withinMs = 60_000, more: readonly string[] = []): Promise<Report> =>
+    told: (predicate: (report: Report) => boolean, withinMs = 60_000, more: readonly string[] = []): Promise<Report> =>
       eventually(async () => {
         const { stdout } = await runCli(['status', '--json', '--project', project, ...more]);
         const report = JSON.parse(stdout) as Report;
-        return isSo(report) ? report : null;
+        return predicate(report) ? report : null;
       }, withinMs),
   };
 }
 
 /** Polls `status` until the stack is healthy and returns the report. Fails with the last verdict on timeout. */
-export async function wellReport(project: string): Promise<Report> {
+export async function waitForHealthyReport(project: string): Promise<Report> {
   let last: Report | null = null;
   const found = await eventually(async () => {
     last = (await status(project)).report;

@@ -32,7 +32,7 @@ while done < total:
 time.sleep(900)
 `;
 
-export type GeneratorOptions = {
+export type LogGeneratorOptions = {
   /** The Compose project that it joins, by default as the service `flood`. Default: paws. */
   readonly project?: string;
   readonly service?: string;
@@ -45,7 +45,7 @@ export type GeneratorOptions = {
   readonly history?: number;
 };
 
-export type Generator = {
+export type LogGenerator = {
   readonly container: string;
   readonly service: string;
   /** Total number of lines that it writes. They are numbered from 0. */
@@ -54,13 +54,13 @@ export type Generator = {
 };
 
 /** Captures the number and write time (epoch ms) of a line of about 105 bytes: `0000012345 at=1763933333123 flood INFO …`. */
-export const lineOf = /(\d{10}) at=(\d{13}) flood/;
+export const generatedLinePattern = /(\d{10}) at=(\d{13}) flood/;
 
 /**
  * Starts a disposable container that writes numbered lines at an exact rate, as an extra service of a project. It is
  * not a member of any system, so it does not affect the stack's verdict. The caller must always remove it.
  */
-export async function startGenerator(options: GeneratorOptions = {}): Promise<Generator> {
+export async function startGenerator(options: LogGeneratorOptions = {}): Promise<LogGenerator> {
   const { project = 'paws', service = 'flood', rate = 0, seconds = 0, history = 0 } = options;
   const { docker = new Docker() } = options;
   await removeGenerators(service); // left over from a killed test run
@@ -85,7 +85,7 @@ export async function startGenerator(options: GeneratorOptions = {}): Promise<Ge
     HostConfig: { NetworkMode: 'none', AutoRemove: true },
   });
   const remove = async () => {
-    await container.remove({ force: true, v: true }).catch(unlessGone);
+    await container.remove({ force: true, v: true }).catch(ignoreAlreadyRemoved);
   };
   try {
     await container.start();
@@ -102,10 +102,12 @@ export async function removeGenerators(service?: string): Promise<void> {
   const docker = new Docker();
   const wanted = service === undefined ? label : `${label}=${service}`;
   const found = await docker.listContainers({ all: true, filters: { label: [wanted] } });
-  await Promise.all(found.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true }).catch(unlessGone)));
+  await Promise.all(
+    found.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true }).catch(ignoreAlreadyRemoved)),
+  );
 }
 
-function unlessGone(error: { statusCode?: number }): void {
+function ignoreAlreadyRemoved(error: { statusCode?: number }): void {
   // 404: already removed; 409: removal is already in progress.
   if (error.statusCode !== 404 && error.statusCode !== 409) throw error;
 }

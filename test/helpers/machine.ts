@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { chmodSync, mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type CliOptions, type Finished, runCli } from './cli.ts';
+import { type CliOptions, type CliResult, runCli } from './cli.ts';
 import { cli, plainEnvironment } from './pty.ts';
 
 /**
@@ -25,7 +25,7 @@ export type Machine = {
   /** Waits until a shell command succeeds. */
   readonly until: (script: string, withinS?: number) => Promise<void>;
   /** Runs the built paws-top inside the machine. */
-  readonly cli: (args: readonly string[], options?: CliOptions) => Promise<Finished>;
+  readonly cli: (args: readonly string[], options?: CliOptions) => Promise<CliResult>;
   /** Installs packages with `apt-get install`. */
   readonly install: (...packages: readonly string[]) => Promise<void>;
   /** Gives the machine outbound network access through the host, so that it can build images. */
@@ -53,7 +53,10 @@ async function output([command = '', ...args]: readonly string[]): Promise<strin
 }
 
 /** Starts a program that prints when it is ready and runs until its stdin is closed. */
-async function held(command: string, args: readonly string[]): Promise<[ChildProcess, () => Promise<void>]> {
+async function spawnUntilStdinCloses(
+  command: string,
+  args: readonly string[],
+): Promise<[ChildProcess, () => Promise<void>]> {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'], detached: true, env: plainEnvironment() });
   const exited = once(child, 'exit');
   const ready = await Promise.race([once(child.stdout, 'data').then(() => true), exited.then(() => false)]);
@@ -66,14 +69,14 @@ async function held(command: string, args: readonly string[]): Promise<[ChildPro
 }
 
 export async function createMachine(name: string): Promise<Machine> {
-  const room = mkdtempSync(join(tmpdir(), `paws-machine-${name}-`));
-  chmodSync(room, 0o755);
-  const [, end] = await held('bash', [script, 'live', room, name, project, process.execPath]);
-  const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', room, ...argv];
+  const machineDir = mkdtempSync(join(tmpdir(), `paws-machine-${name}-`));
+  chmodSync(machineDir, 0o755);
+  const [, end] = await spawnUntilStdinCloses('bash', [script, 'live', machineDir, name, project, process.execPath]);
+  const inside: Machine['inside'] = (...argv) => ['bash', script, 'in', machineDir, ...argv];
   const run: Machine['run'] = (...argv) => output(inside(...argv));
   const machine: Machine = {
     name,
-    pid: Number(readFileSync(join(room, 'pid'), 'utf8')),
+    pid: Number(readFileSync(join(machineDir, 'pid'), 'utf8')),
     inside,
     run,
     end,
@@ -94,22 +97,23 @@ export async function createMachine(name: string): Promise<Machine> {
         export DEBIAN_FRONTEND=noninteractive
         get() { apt-get install -qy --no-install-recommends "$@"; }
         get "$@" || { apt-get update -q; get "$@"; }`;
-      await output(['bash', script, 'online', room, 'sh', '-c', text, '-', ...packages]);
+      await output(['bash', script, 'online', machineDir, 'sh', '-c', text, '-', ...packages]);
     },
     async uplink() {
       await machine.install('slirp4netns');
       const slirp =
         'setsid --fork slirp4netns --configure --mtu 65520 --cidr 10.0.9.0/24 --disable-host-loopback 1 uplink';
-      await output(['bash', script, 'online', room, 'sh', '-c', `${slirp} >/dev/null 2>&1`]);
+      await output(['bash', script, 'online', machineDir, 'sh', '-c', `${slirp} >/dev/null 2>&1`]);
       await machine.until('ip route | grep default');
     },
     async dockerd(images = [], flags = []) {
       // Copying layers is much faster than `docker save` and `load`, which archive and hash them.
-      const lent = images.length > 0 && (await output(['docker', 'info', '--format', '{{.Driver}}'])) === 'overlay2';
-      if (lent) await output(['bash', script, 'lend', room, ...images]);
+      const canCopyLayers =
+        images.length > 0 && (await output(['docker', 'info', '--format', '{{.Driver}}'])) === 'overlay2';
+      if (canCopyLayers) await output(['bash', script, 'lend', machineDir, ...images]);
       await machine.start('dockerd', ...flags);
       await machine.until('docker version');
-      if (!lent) return loadImages(inside('docker', 'load'), images);
+      if (!canCopyLayers) return loadImages(inside('docker', 'load'), images);
       const ids = (await output(['docker', 'image', 'inspect', '--format', '{{.Id}}', ...images])).split('\n');
       await machine.sh(images.map((image, index) => `docker tag ${ids[index]} ${image}`).join('\n'));
     },
@@ -133,7 +137,7 @@ export async function loadImages(loader: readonly string[], images: readonly str
 export async function createLan(prefix: string): Promise<Lan> {
   // Use a separate namespace, because Docker's firewall on the host would drop the bridged packets.
   const bridge = 'ip link add name lan up type bridge; echo ready; exec cat';
-  const [{ pid }, end] = await held('unshare', ['--net', 'sh', '-ec', bridge]);
+  const [{ pid }, end] = await spawnUntilStdinCloses('unshare', ['--net', 'sh', '-ec', bridge]);
   const inNetwork = (of: number | undefined, text: string): Promise<string> =>
     output(['nsenter', '--target', `${of}`, '--net', 'sh', '-ec', text]);
   let plugged = 0;

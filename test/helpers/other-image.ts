@@ -5,13 +5,13 @@ import { withSystemPath } from '../../source/engine/setup/setup-machine.ts';
 const run = createRun(withSystemPath(process.env));
 
 /** Runs a program and throws if it fails. */
-export async function must(...argv: string[]): Promise<void> {
+export async function runOrThrow(...argv: string[]): Promise<void> {
   const { exitCode, stdout, stderr } = await run(argv, { timeoutMs: 300_000 });
   if (exitCode !== 0) throw new Error(`${argv.join(' ')}: ${stdout}${stderr}`);
 }
 
 /** Builds an image with another version of a stack component, on the stack's own base image. Returns the image name. */
-export async function buildOther(
+export async function buildAlternativeImage(
   image: string,
   dockerfile: string,
   args: Readonly<Record<string, string>> = {},
@@ -19,10 +19,10 @@ export async function buildOther(
   const bases = ['debian:trixie-slim', 'paws-top/base:trixie'];
   const found = await Promise.all(bases.map((name) => run(['docker', 'image', 'inspect', name])));
   const base = bases[found.findIndex(({ exitCode }) => exitCode === 0)] ?? 'debian:trixie-slim';
-  const given = Object.entries({ BASE_IMAGE: base, ...args }).flatMap(([key, value]) => [
+  const buildArgs = Object.entries({ BASE_IMAGE: base, ...args }).flatMap(([key, value]) => [
     '--build-arg',
     `${key}=${value}`,
   ]);
-  await must('docker', 'build', '--file', dockerfile, ...given, '--tag', image, composeDir());
+  await runOrThrow('docker', 'build', '--file', dockerfile, ...buildArgs, '--tag', image, composeDir());
   return image;
 }

@@ -7,7 +7,7 @@ import { Redis } from 'ioredis';
 import pg from 'pg';
 import { containerOf, eventually } from './stack.ts';
 
-export type Written = {
+export type WriteSummary = {
   readonly acked: number;
   /** Number of writes that were acknowledged but are missing at the end (data loss). */
   readonly lost: number;
@@ -19,7 +19,7 @@ export type OutsideWriter = {
   /** Returns the longest gaps, in ms, since the given time (epoch ms). */
   gapsSince(since: number): { readonly postgres: number; readonly redis: number };
   /** Stops the writer and reads back every acknowledged write. */
-  stop(): Promise<{ readonly postgres: Written; readonly redis: Written }>;
+  stop(): Promise<{ readonly postgres: WriteSummary; readonly redis: WriteSummary }>;
   /** Kills the writer in any state and removes its data. */
   remove(): Promise<void>;
 };
@@ -27,7 +27,7 @@ export type OutsideWriter = {
 type Ack = { readonly id: number; readonly at: number };
 
 /** Starts an external client that writes to the full stack's PostgreSQL and Redis, 20 times per second each, until stopped. */
-export async function callWriter(): Promise<OutsideWriter> {
+export async function startOutsideWriter(): Promise<OutsideWriter> {
   const [postgresPorts, redisPorts, sentinelPorts] = await Promise.all([
     portsOf('patroni', 5432),
     portsOf('redis', 6379),
@@ -43,8 +43,8 @@ export async function callWriter(): Promise<OutsideWriter> {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-writer-'));
   const ledger = join(folder, 'ledger');
   const redisAt = Object.fromEntries(redis.map(({ address }, index) => [address, redisPorts[index]]));
-  const world: World = { postgresPorts, redisPorts, secrets, name };
-  await onPrimary(world, (client) => client.query(`create table ${name} (id bigint primary key)`));
+  const config: WriterConfig = { postgresPorts, redisPorts, secrets, name };
+  await onPrimary(config, (client) => client.query(`create table ${name} (id bigint primary key)`));
   const child = spawn(process.execPath, [join(import.meta.dirname, 'outside-writer.mjs')], {
     env: {
       ...process.env,
@@ -66,30 +66,32 @@ export async function callWriter(): Promise<OutsideWriter> {
     async stop() {
       child.kill('SIGTERM');
       await ended;
-      const there = new Set(
-        await onPrimary(world, async (client) =>
+      const storedIds = new Set(
+        await onPrimary(config, async (client) =>
           (await client.query(`select id from ${name}`)).rows.map(({ id }) => Number(id)),
         ),
       );
-      const elements = new Set(await onMaster(world, async (client) => (await client.lrange(name, 0, -1)).map(Number)));
-      return { postgres: written(acksOf('p'), there), redis: written(acksOf('r'), elements) };
+      const elements = new Set(
+        await onMaster(config, async (client) => (await client.lrange(name, 0, -1)).map(Number)),
+      );
+      return { postgres: summarizeWrites(acksOf('p'), storedIds), redis: summarizeWrites(acksOf('r'), elements) };
     },
     async remove() {
       child.kill('SIGKILL');
-      await onPrimary(world, (client) => client.query(`drop table if exists ${name}`));
-      await onMaster(world, (client) => client.del(name));
+      await onPrimary(config, (client) => client.query(`drop table if exists ${name}`));
+      await onMaster(config, (client) => client.del(name));
       rmSync(folder, { recursive: true });
     },
   };
 }
 
-const written = (acks: readonly Ack[], there: ReadonlySet<number>): Written => ({
+const summarizeWrites = (acks: readonly Ack[], storedIds: ReadonlySet<number>): WriteSummary => ({
   acked: acks.length,
-  lost: acks.filter(({ id }) => !there.has(id)).length,
+  lost: acks.filter(({ id }) => !storedIds.has(id)).length,
   longestGap: gapOf(acks, 0),
 });
 
-function gapOf(acks: readonly Ack[], since: number): Written['longestGap'] {
+function gapOf(acks: readonly Ack[], since: number): WriteSummary['longestGap'] {
   let longest = { ms: 0, at: 0 };
   for (const [index, { at }] of acks.entries()) {
     const ms = at - (acks[index - 1]?.at ?? at);
@@ -110,14 +112,14 @@ async function inspected(service: string) {
 const portsOf = (system: string, port: number): Promise<number[]> =>
   Promise.all([1, 2, 3].map(async (number) => (await inspected(`${system}${number}`)).portOf(port)));
 
-type World = {
+type WriterConfig = {
   readonly postgresPorts: readonly number[];
   readonly redisPorts: readonly number[];
   readonly secrets: { readonly WRITER_POSTGRES: string; readonly WRITER_REDIS: string };
   readonly name: string;
 };
 
-function onPrimary<T>({ postgresPorts, secrets }: World, use: (client: pg.Client) => Promise<T>): Promise<T> {
+function onPrimary<T>({ postgresPorts, secrets }: WriterConfig, use: (client: pg.Client) => Promise<T>): Promise<T> {
   return Promise.any(
     postgresPorts.map(async (port) => {
       const client = new pg.Client({
@@ -136,7 +138,7 @@ function onPrimary<T>({ postgresPorts, secrets }: World, use: (client: pg.Client
   );
 }
 
-function onMaster<T>({ redisPorts, secrets }: World, use: (client: Redis) => Promise<T>): Promise<T> {
+function onMaster<T>({ redisPorts, secrets }: WriterConfig, use: (client: Redis) => Promise<T>): Promise<T> {
   return Promise.any(
     redisPorts.map(async (port) => {
       const client = new Redis({ port, password: secrets.WRITER_REDIS, lazyConnect: true, retryStrategy: () => null });

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect } from 'vitest';
 import { runCli } from './cli.ts';
-import { ours } from './stack.ts';
+import { projectArgs } from './stack.ts';
 import { stackEnvironment } from './stack-environment.ts';
 
 /** Starts a separate copy of the shipped stack for a test file that sets PAWS_PROJECT before its imports. */
@@ -13,7 +13,7 @@ export function ownStack(subnet: string, port: number, up: readonly string[]): v
     { PAWS_BACKEND_RATE: '2', PAWS_GRAFANA_IMAGE: 'none' },
   );
   const run = async (...args: readonly string[]): Promise<void> => {
-    const { code, stderr } = await runCli([...args, ...ours], { timeoutMs: 590_000 });
+    const { code, stderr } = await runCli([...args, ...projectArgs], { timeoutMs: 590_000 });
     expect(code, stderr).toBe(0);
   };
   beforeAll(() => run('up', '--install', ...up));

@@ -1,8 +1,8 @@
-import type { Past } from '../../source/monitor/types.ts';
+import type { SnapshotHistory } from '../../source/monitor/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 /** Builds a snapshot history from exactly these snapshots, oldest first. The array may grow afterwards. */
-export function pastOf(taken: readonly Snapshot[]): Past {
+export function pastOf(taken: readonly Snapshot[]): SnapshotHistory {
   return {
     get range() {
       const [first, last] = [taken[0], taken.at(-1)];

@@ -1,6 +1,6 @@
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { HaproxyRoute, HaproxyServer } from '../../source/systems/haproxy/claim.ts';
-import type { PgbouncerClaim, PgbouncerDatabase } from '../../source/systems/pgbouncer/claim.ts';
+import type { PgbouncerDatabase, PgbouncerStatus } from '../../source/systems/pgbouncer/claim.ts';
 import { now } from './snapshots.ts';
 
 type Member<Kind extends 'haproxy' | 'pgbouncer'> = NonNullable<Snapshot[Kind]>[number];
@@ -47,7 +47,7 @@ export const haproxyMember = (
 
 export const pgbouncerMember = (
   database: Partial<PgbouncerDatabase> = {},
-  fields: Partial<PgbouncerClaim> = {},
+  fields: Partial<PgbouncerStatus> = {},
 ): Member<'pgbouncer'> =>
   probed('pgbouncer', {
     paused: false,

@@ -2,28 +2,28 @@
 
 import type { Access } from '../../source/engine/types.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { ActionMeans, Seen, SystemUndo } from '../../source/systems/kit/types.ts';
+import type { ActionDependencies, StackState, SystemUndo } from '../../source/systems/kit/types.ts';
 import type { System } from '../../source/systems/system.ts';
 import { systems } from '../../source/systems/systems.ts';
-import { fakeMeans, seeing } from '../actions/fake-means.ts';
+import { fakeActionDependencies, stateFromSnapshot } from '../actions/fake-means.ts';
 import { fakeEngine } from './fake-engine.ts';
 import { healthySnapshot, now } from './snapshots.ts';
 
 type Options = { readonly input?: string; readonly signal?: AbortSignal; readonly onJournaled?: () => void };
 
-export function operate(access: Access) {
+export function createProxyOperator(access: Access) {
   const { name, system: kind, container, aliases } = access.member;
   const system: System = systems[kind];
   const target = { name, system: kind, member: name, container };
   const journal = new Set<readonly SystemUndo[]>();
 
   /** Probes the proxy and returns the state that a new paws-top process would see. */
-  async function look(): Promise<Seen> {
+  async function look(): Promise<StackState> {
     const open = await (kind === 'haproxy' ? systems.haproxy.probes.haproxy : systems.pgbouncer.probes.pgbouncer)();
     const probe = open(access, 5_000);
     const value = await probe.ask().finally(() => probe.close());
     const reading = { status: 'ok', value, at: now, tookMs: 1, problem: null };
-    return seeing({
+    return stateFromSnapshot({
       ...healthySnapshot(),
       [kind]: [{ name, container, aliases, via: 'published', reading }],
     } as Snapshot);
@@ -37,8 +37,8 @@ export function operate(access: Access) {
       const action = (await system.operations()).actions?.below?.find((one) => one.id === id);
       if (action === undefined) throw new Error(`no action ${id}`);
       const seen = await look();
-      const fake = fakeMeans(seen.snapshot, { access: [access] });
-      const means: ActionMeans = {
+      const fake = fakeActionDependencies(seen.snapshot, { access: [access] });
+      const means: ActionDependencies = {
         ...fake.means,
         until: look,
         async keep(_what, undo) {

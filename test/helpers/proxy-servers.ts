@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
-import { until } from '../../source/systems/kit/until.ts';
+import { pollUntil } from '../../source/systems/kit/until.ts';
 import { postgresPassword } from './postgres-server.ts';
 import { ensureDebianPackages, freePort } from './programs.ts';
 
@@ -41,7 +41,7 @@ async function startProgram(name: string, files: Files, args: readonly string[],
     if (child.exitCode !== null) throw new Error(`${name} exited:\n${log}`);
     return isListening(port);
   };
-  await until(isReady, { everyMs: 20, deadlineMs: 20_000, what: `${name} listens` });
+  await pollUntil(isReady, { everyMs: 20, deadlineMs: 20_000, what: `${name} listens` });
   return {
     port,
     folder,

@@ -3,7 +3,7 @@ import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { constants as system } from 'node:os';
 import { join } from 'node:path';
 import { spawn } from '@lydell/node-pty';
-import { emulator } from './emulator.ts';
+import { createTerminalEmulator } from './emulator.ts';
 import { slowLink } from './slow-link.ts';
 
 /** Simulates a user: runs a program in a real pseudo-terminal and renders it with a terminal emulator. */
@@ -26,7 +26,7 @@ export type PtyTerminal = {
   hangUp(): void;
   /** Kills the program if it is still running. */
   close(): Promise<void>;
-  readonly exit: Promise<Exit>;
+  readonly exit: Promise<TerminalExit>;
   /** Bytes written to the terminal so far. */
   bytes(): number;
   /** Returns the most recent raw output, including escape sequences. */
@@ -42,7 +42,7 @@ export type PtyTerminal = {
 };
 
 /** `at` is the exit time in epoch ms, accurate to 10 ms. `signal` is a signal name or null. */
-export type Exit = { readonly code: number; readonly signal: string | null; readonly at: number };
+export type TerminalExit = { readonly code: number; readonly signal: string | null; readonly at: number };
 
 export type TerminalOptions = {
   readonly args?: readonly string[];
@@ -104,7 +104,7 @@ export function plainEnvironment(changes: Readonly<Record<string, string | undef
 export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
   const { columns: cols = 120, rows = 40 } = options;
   const args = options.command === undefined ? [cli, ...(options.args ?? [])] : [...(options.args ?? [])];
-  const screenOf = emulator(cols, rows);
+  const screenOf = createTerminalEmulator(cols, rows);
   const child = spawn(options.command ?? process.execPath, args, {
     cols,
     rows,
@@ -116,7 +116,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
   const { ptsName } = child as unknown as { ptsName: string };
   const slave = openSync(ptsName, constants.O_RDWR | constants.O_NOCTTY);
   let slaveOpen = true;
-  const letGo = () => {
+  const closeSlave = () => {
     if (slaveOpen) closeSync(slave);
     slaveOpen = false;
   };
@@ -137,27 +137,27 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
   // With `encoding: null`, node-pty emits Buffers despite its type declarations.
   child.onData((data) => (link?.send ?? arrive)(data as unknown as Buffer));
 
-  let gone: { at: number; settings: string } | null = null;
+  let exitState: { at: number; settings: string } | null = null;
   let unread = '';
   const watch = setInterval(() => {
     if (isAlive(child.pid)) return;
-    gone = { at: now(), settings: slaveOpen ? settingsOf(ptsName) : '' };
+    exitState = { at: now(), settings: slaveOpen ? settingsOf(ptsName) : '' };
     if (slaveOpen) unread = inputOf(ptsName, slave);
     clearInterval(watch);
   }, 10);
-  const exit = new Promise<Exit>((resolve) => {
+  const exit = new Promise<TerminalExit>((resolve) => {
     child.onExit(({ exitCode, signal }) => {
-      gone ??= { at: now(), settings: '' };
+      exitState ??= { at: now(), settings: '' };
       clearInterval(watch);
-      letGo();
+      closeSlave();
       link?.flush();
-      const { at } = gone;
+      const { at } = exitState;
       screenOf.write('', () => resolve({ code: exitCode, signal: signalName(signal), at }));
     });
   });
 
   screenOf.onReply((data) => {
-    if (gone === null) child.write(data);
+    if (exitState === null) child.write(data);
     else unread += data;
   });
 
@@ -174,9 +174,9 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
       }
       const end = () => {
         clearTimeout(timer);
-        listeners.delete(look);
+        listeners.delete(checkScreen);
       };
-      const look = (arrivedAt: number) => {
+      const checkScreen = (arrivedAt: number) => {
         if (!fulfilled()) return;
         end();
         resolve(arrivedAt);
@@ -185,9 +185,9 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
         end();
         reject(new Error(`not on screen within ${timeoutMs} ms: ${condition}\n${screenOf.text()}`));
       }, timeoutMs);
-      listeners.add(look);
+      listeners.add(checkScreen);
       void exit.then(({ code, signal }) => {
-        if (!listeners.has(look)) return;
+        if (!listeners.has(checkScreen)) return;
         end();
         reject(new Error(`ended with ${signal ?? code} before it showed ${condition}\n${screenOf.text()}`));
       });
@@ -211,11 +211,11 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
       process.kill(child.pid, name);
     },
     hangUp() {
-      letGo();
+      closeSlave();
       (child as unknown as { _socket: { destroy(): void } })._socket.destroy();
     },
     async close() {
-      if (gone === null && isAlive(child.pid)) process.kill(child.pid, 'SIGKILL');
+      if (exitState === null && isAlive(child.pid)) process.kill(child.pid, 'SIGKILL');
       await exit;
     },
     exit,
@@ -226,7 +226,10 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
       listeners.add(listener);
     },
     unread: () => unread,
-    leftovers: () => [...screenOf.leftovers(), ...(gone === null ? ['still running'] : rawModeOf(gone.settings))],
+    leftovers: () => [
+      ...screenOf.leftovers(),
+      ...(exitState === null ? ['still running'] : rawModeOf(exitState.settings)),
+    ],
   };
 }
 

@@ -8,18 +8,18 @@ import { expect, onTestFinished } from 'vitest';
 import { secretsFile } from '../../source/engine/compose/secrets.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { openRecordingFile, recordKinds } from '../../source/monitor/recording/recording-file.ts';
-import { createUnpacker, unpackJson } from '../../source/monitor/recording/recording-pack.ts';
+import { createFrameDecompressor, decompressJson } from '../../source/monitor/recording/recording-pack.ts';
 import { report as assess } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { plainEnvironment } from './pty.ts';
 import { eventually, project } from './stack.ts';
 
 /** One view published by the monitor of a recording process. */
-export type Served = { readonly at: number; readonly report: Report; readonly events: number };
+export type PublishedView = { readonly at: number; readonly report: Report; readonly events: number };
 
 export type RecordingProcess = {
   readonly file: string;
-  served(): readonly Served[];
+  served(): readonly PublishedView[];
   /** Kills the process with SIGKILL to simulate a power failure. Resolves when it has exited. */
   kill(): Promise<void>;
 };
@@ -35,11 +35,11 @@ export async function startRecording(): Promise<RecordingProcess> {
   });
   const ended = once(child, 'exit');
   onTestFinished(() => void child.kill('SIGKILL'));
-  const served = (): readonly Served[] =>
+  const served = (): readonly PublishedView[] =>
     readFileSync(kept, 'utf8')
       .split('\n')
       .slice(0, -1)
-      .map((line) => JSON.parse(line) as Served);
+      .map((line) => JSON.parse(line) as PublishedView);
   await eventually(() => served().at(-1)?.report.verdict.level === 'ok' || null, 20_000);
   return {
     file,
@@ -52,7 +52,7 @@ export async function startRecording(): Promise<RecordingProcess> {
 }
 
 /** Opens the recording of a killed process, and asserts that every second matches what the process published. */
-export function openServed({ file, served: all }: RecordingProcess): {
+export function openVerifiedRecording({ file, served: all }: RecordingProcess): {
   readonly recording: OpenedRecording;
   reportAt(at: number): Report;
 } {
@@ -83,7 +83,7 @@ export function openServed({ file, served: all }: RecordingProcess): {
 }
 
 /** Reads the drills and events recorded so far, even while the file is being written. */
-export function soFar(file: string): Pick<OpenedRecording, 'drills' | 'events'> {
+export function readRecordingSoFar(file: string): Pick<OpenedRecording, 'drills' | 'events'> {
   const recording = openRecording(file);
   recording.close();
   return recording;
@@ -93,13 +93,13 @@ export function soFar(file: string): Pick<OpenedRecording, 'drills' | 'events'> 
 function textOf(path: string): string {
   const file = openRecordingFile(path);
   const texts: string[] = [];
-  let unpack = createUnpacker();
+  let unpack = createFrameDecompressor();
   file.scan(
     ({ kind }, payload) => {
       const key = kind === recordKinds.key;
-      if (key) unpack = createUnpacker();
+      if (key) unpack = createFrameDecompressor();
       if (key || kind === recordKinds.delta) texts.push(Buffer.from(unpack(key, payload).bytes).toString('latin1'));
-      else texts.push(kind === recordKinds.meta ? payload.toString() : JSON.stringify(unpackJson(payload)));
+      else texts.push(kind === recordKinds.meta ? payload.toString() : JSON.stringify(decompressJson(payload)));
     },
     () => {},
   );

@@ -4,7 +4,7 @@ import { container, healthySnapshot } from './snapshots.ts';
 const startedAt = Date.UTC(2026, 0, 15, 0, 0, 0);
 
 /** A deterministic pseudo-random number from 0 to 1, seeded by the arguments. */
-const chance = (...numbers: readonly number[]): number => {
+const seededRandom = (...numbers: readonly number[]): number => {
   const mixed = numbers.reduce((sum, number) => Math.imul(sum ^ number, 2_654_435_761) ^ (sum >>> 13), 97);
   return (mixed >>> 0) / 2 ** 32;
 };
@@ -13,15 +13,15 @@ const chance = (...numbers: readonly number[]): number => {
  * Simulates a stack of 13 members plus `more` containers, polled once per second. Metrics vary as under moderate load.
  * The Patroni leader changes every hour, and each hour includes half a minute without a leader.
  */
-export function simulated(second: number, more = 0): Snapshot {
+export function simulatedSnapshot(second: number, more = 0): Snapshot {
   const at = startedAt + second * 1_000;
   const leader = `patroni${(Math.floor(second / 3_600) % 3) + 1}`;
   const isLeaderless = second % 3_600 > 1_800 && second % 3_600 < 1_830;
   const base = healthySnapshot({ at }, { patroniLeader: leader, syncStandbys: [], syncMode: 'off' });
   const added = Array.from({ length: more }, (_, index) => container(`app${index + 1}`, null));
   const read = (owner: number, tookMs: number) => ({
-    at: at - Math.floor(90 * chance(second, owner)),
-    tookMs: Math.round((tookMs + 3 * chance(owner, second) ** 4) * 100) / 100,
+    at: at - Math.floor(90 * seededRandom(second, owner)),
+    tookMs: Math.round((tookMs + 3 * seededRandom(owner, second) ** 4) * 100) / 100,
   });
   return {
     ...base,
@@ -32,11 +32,11 @@ export function simulated(second: number, more = 0): Snapshot {
         ...row.usage,
         ...read(owner, 1),
         value: {
-          cpuPercent: Math.round(100 * (1 + 9 * chance(second, owner, 1) ** 3)) / 100,
+          cpuPercent: Math.round(100 * (1 + 9 * seededRandom(second, owner, 1) ** 3)) / 100,
           memoryBytes:
-            4_096 * Math.round(6_000 + 900 * Math.sin(second / 900 + owner) + 40 * chance(second >> 2, owner)),
-          receivedBytesPerSecond: Math.round(1_500 + 4_000 * chance(second, owner, 2)),
-          sentBytesPerSecond: Math.round(1_200 + 3_000 * chance(second, owner, 3)),
+            4_096 * Math.round(6_000 + 900 * Math.sin(second / 900 + owner) + 40 * seededRandom(second >> 2, owner)),
+          receivedBytesPerSecond: Math.round(1_500 + 4_000 * seededRandom(second, owner, 2)),
+          sentBytesPerSecond: Math.round(1_200 + 3_000 * seededRandom(second, owner, 3)),
         },
       },
     })),
@@ -71,8 +71,8 @@ export function simulated(second: number, more = 0): Snapshot {
         value: row.postgres.value && {
           ...row.postgres.value,
           ...(isLeaderless ? { inRecovery: true } : {}),
-          tps: Math.round(10 * (20 + 40 * chance(second, owner, 4))) / 10,
-          connections: 10 + Math.floor(5 * chance(second >> 4, owner)),
+          tps: Math.round(10 * (20 + 40 * seededRandom(second, owner, 4))) / 10,
+          connections: 10 + Math.floor(5 * seededRandom(second >> 4, owner)),
         },
       },
     })),
@@ -84,9 +84,9 @@ export function simulated(second: number, more = 0): Snapshot {
         value: row.reading.value && {
           ...row.reading.value,
           offset: 902_114 + 700 * second,
-          opsPerSecond: Math.floor(80 + 60 * chance(second, owner, 5)),
-          memoryBytes: 1_480_000 + Math.floor(9_000 * chance(second, owner, 6)),
-          clients: 5 + Math.floor(6 * chance(second >> 3, owner, 7)),
+          opsPerSecond: Math.floor(80 + 60 * seededRandom(second, owner, 5)),
+          memoryBytes: 1_480_000 + Math.floor(9_000 * seededRandom(second, owner, 6)),
+          clients: 5 + Math.floor(6 * seededRandom(second >> 3, owner, 7)),
         },
       },
     })),

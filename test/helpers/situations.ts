@@ -1,6 +1,12 @@
 import type { Problem } from '../../source/base/errors.ts';
 import type { Reading } from '../../source/base/reading.ts';
-import type { EtcdClaim, PatroniClaim, PostgresClaim, RedisClaim, SentinelClaim } from '../../source/base/usage.ts';
+import type {
+  EtcdProbeResult,
+  PatroniProbeResult,
+  PostgresProbeResult,
+  RedisProbeResult,
+  SentinelProbeResult,
+} from '../../source/base/usage.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
 /** Applies one change to a snapshot and nothing else. Combine modifiers with `having`. */
@@ -11,8 +17,13 @@ export const having = (snapshot: Snapshot, ...modifiers: readonly Modifier[]): S
   modifiers.reduce((changed, modify) => modify(changed), snapshot);
 
 type ContainerFields = Partial<Omit<Snapshot['containers'][number], 'name'>>;
-type Claims = { etcd: EtcdClaim; patroni: PatroniClaim; redis: RedisClaim; sentinel: SentinelClaim };
-type SystemName = keyof Claims;
+type StatusBySystem = {
+  etcd: EtcdProbeResult;
+  patroni: PatroniProbeResult;
+  redis: RedisProbeResult;
+  sentinel: SentinelProbeResult;
+};
+type SystemName = keyof StatusBySystem;
 
 const systemOf = (member: string): SystemName | null => {
   const name = /^[a-z]+/.exec(member)?.[0] ?? '';
@@ -20,7 +31,7 @@ const systemOf = (member: string): SystemName | null => {
 };
 
 /** Changes fields of the container of a service. */
-export const containing =
+export const withContainerFields =
   (service: string, fields: ContainerFields): Modifier =>
   (snapshot) => ({
     ...snapshot,
@@ -52,11 +63,15 @@ function readings(member: string, change: <T>(reading: Reading<T>, at: number) =
 }
 
 /** Changes the status that a member reports. */
-export const claiming =
-  <S extends SystemName>(system: S, member: string, change: (claim: Claims[S]) => Partial<Claims[S]>): Modifier =>
+export const withMemberStatus =
+  <S extends SystemName>(
+    system: S,
+    member: string,
+    change: (status: StatusBySystem[S]) => Partial<StatusBySystem[S]>,
+  ): Modifier =>
   (snapshot) => {
     const rows = snapshot[system]?.map((row) => {
-      const value = row.reading.value as Claims[S] | null;
+      const value = row.reading.value as StatusBySystem[S] | null;
       if (row.name !== member || value === null) return row;
       return { ...row, reading: { ...row.reading, value: { ...value, ...change(value) } } };
     });
@@ -65,7 +80,7 @@ export const claiming =
 
 /** Changes the status reported by the PostgreSQL server of a Patroni member. */
 export const postgres =
-  (member: string, change: Partial<PostgresClaim>): Modifier =>
+  (member: string, change: Partial<PostgresProbeResult>): Modifier =>
   (snapshot) => ({
     ...snapshot,
     patroni:
@@ -90,7 +105,7 @@ export const stopped =
     having(
       snapshot,
       usage(member, { status: 'absent', value: null }),
-      containing(member, {
+      withContainerFields(member, {
         state: 'exited',
         health: 'none',
         exitCode,
@@ -112,7 +127,7 @@ export const missing =
     having(
       snapshot,
       stopped(member),
-      containing(member, { id: '', state: 'missing', exitCode: null, finishedAt: null }),
+      withContainerFields(member, { id: '', state: 'missing', exitCode: null, finishedAt: null }),
     );
 
 /** The member hangs: its last response is `ageMs` old. The reading is stale up to 2.5 intervals, then failed. */
@@ -128,7 +143,7 @@ export const silent = (member: string, ageMs = 4000): Modifier =>
 export const paused =
   (member: string, ageMs = 4000): Modifier =>
   (snapshot) =>
-    having(snapshot, containing(member, { state: 'paused' }), silent(member, ageMs));
+    having(snapshot, withContainerFields(member, { state: 'paused' }), silent(member, ageMs));
 
 /** The member runs but refuses connections. */
 export const refusing = (member: string): Modifier =>
@@ -144,7 +159,7 @@ export const starting =
   (snapshot) =>
     having(
       snapshot,
-      containing(member, { state: 'running', health: 'starting', startedAt: snapshot.at - agoMs }),
+      withContainerFields(member, { state: 'running', health: 'starting', startedAt: snapshot.at - agoMs }),
       readings(member, (reading) => ({
         ...reading,
         value: null,
@@ -176,15 +191,15 @@ export const noLeader: Modifier = (snapshot) =>
   having(
     snapshot,
     ...(snapshot.patroni ?? []).flatMap((row) => [
-      claiming('patroni', row.name, (claim) => ({
+      withMemberStatus('patroni', row.name, (status) => ({
         role: 'replica',
         state: 'running',
         clusterUnlocked: true,
         replicationState: null,
         streams: [],
-        cluster: claim.cluster && {
-          ...claim.cluster,
-          members: claim.cluster.members
+        cluster: status.cluster && {
+          ...status.cluster,
+          members: status.cluster.members
             .filter((peer) => peer.role !== 'leader')
             .map((peer) => ({ ...peer, role: 'replica', state: 'running' })),
         },
@@ -195,13 +210,13 @@ export const noLeader: Modifier = (snapshot) =>
 
 /** Split brain: a Redis replica also reports that it is a master. */
 export const twoMasters = (member = 'redis3'): Modifier =>
-  claiming('redis', member, () => ({ role: 'master' as const, masterAddress: null, link: null }));
+  withMemberStatus('redis', member, () => ({ role: 'master' as const, masterAddress: null, link: null }));
 
 /** These etcd members report no leader; the others are unchanged. */
 export const leaderless =
   (...members: readonly string[]): Modifier =>
   (snapshot) =>
-    having(snapshot, ...members.map((name) => claiming('etcd', name, () => ({ leaderId: null, term: 5 }))));
+    having(snapshot, ...members.map((name) => withMemberStatus('etcd', name, () => ({ leaderId: null, term: 5 }))));
 
 /** The engine has been unreachable for `agoMs`, and all readings predate that. */
 export const engineLost =

@@ -1,12 +1,12 @@
 import type { Reading } from '../../source/base/reading.ts';
 import type { Container, ContainerRole } from '../../source/base/topology.ts';
 import type {
-  EtcdClaim,
-  PatroniClaim,
+  EtcdProbeResult,
+  PatroniProbeResult,
   PatroniSettings,
-  PostgresClaim,
-  RedisClaim,
-  SentinelClaim,
+  PostgresProbeResult,
+  RedisProbeResult,
+  SentinelProbeResult,
 } from '../../source/base/usage.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 
@@ -18,7 +18,7 @@ const MiB = 2 ** 20;
 const minute = 60_000;
 
 /** The size of the stack and its leaders. The defaults are those of the full profile in compose/. */
-export type Shape = {
+export type StackShape = {
   readonly etcd: number;
   readonly patroni: number;
   readonly redis: number;
@@ -36,7 +36,7 @@ export type Shape = {
   readonly sentinelQuorum: number;
 };
 
-const full: Shape = {
+const full: StackShape = {
   etcd: 3,
   patroni: 3,
   redis: 3,
@@ -52,15 +52,19 @@ const full: Shape = {
   sentinelQuorum: 2,
 };
 const core = { patroni: 1, redis: 1, sentinel: 0, patroniLeader: 'patroni1', syncStandbys: [] } as const;
-const shapes: Readonly<Record<string, Partial<Shape>>> = { full, minimal: { ...core, backend: false }, backend: core };
+const shapes: Readonly<Record<string, Partial<StackShape>>> = {
+  full,
+  minimal: { ...core, backend: false },
+  backend: core,
+};
 
 /**
  * Builds a healthy snapshot as the monitor would publish it, with the given shape and the profile from `overrides`
  * (`full` by default, `minimal` or `backend`). Containers are named like `paws-etcd1-1`, and members like `etcd1`.
  */
-export function healthySnapshot(overrides: Partial<Snapshot> = {}, shape: Partial<Shape> = {}): Snapshot {
+export function healthySnapshot(overrides: Partial<Snapshot> = {}, shape: Partial<StackShape> = {}): Snapshot {
   const profile = overrides.profile ?? 'full';
-  const all: Shape = { ...full, ...shapes[profile], ...shape };
+  const all: StackShape = { ...full, ...shapes[profile], ...shape };
   return {
     schema: 1,
     at: now,
@@ -69,17 +73,17 @@ export function healthySnapshot(overrides: Partial<Snapshot> = {}, shape: Partia
     stack: 'paws',
     profile,
     containers: containersOf(all),
-    etcd: names('etcd', all.etcd).map((name, index) => probed(name, '1', index + 1, etcdClaim(name, all))),
+    etcd: names('etcd', all.etcd).map((name, index) => probed(name, '1', index + 1, etcdStatus(name, all))),
     patroni: names('patroni', all.patroni).map((name, index) => ({
-      ...probed(name, '2', index + 1, patroniClaim(name, all)),
-      postgres: reading(postgresClaim(name, all), index + 2),
+      ...probed(name, '2', index + 1, patroniStatus(name, all)),
+      postgres: reading(postgresStatus(name, all), index + 2),
     })),
-    redis: names('redis', all.redis).map((name, index) => probed(name, '3', index + 1, redisClaim(name, all))),
+    redis: names('redis', all.redis).map((name, index) => probed(name, '3', index + 1, redisStatus(name, all))),
     sentinel:
       all.sentinel === 0
         ? null
         : names('sentinel', all.sentinel).map((name, index) =>
-            probed(name, '3', index + 11, sentinelClaim(index + 1, all)),
+            probed(name, '3', index + 11, sentinelStatus(index + 1, all)),
           ),
     ...overrides,
   };
@@ -107,7 +111,7 @@ function probed<T>(name: string, net: string, host: number, value: T) {
   };
 }
 
-function containersOf(shape: Shape): Snapshot['containers'] {
+function containersOf(shape: StackShape): Snapshot['containers'] {
   const rows = (['etcd', 'patroni', 'redis', 'sentinel'] as const).flatMap((system) =>
     names(system, shape[system]).map((name) => container(name, system)),
   );
@@ -144,7 +148,7 @@ export function container(service: string, role: ContainerRole): Snapshot['conta
   return { ...described, usage: reading(usage, salt % 4) };
 }
 
-function etcdClaim(name: string, shape: Shape): EtcdClaim {
+function etcdStatus(name: string, shape: StackShape): EtcdProbeResult {
   return {
     memberId: etcdId(name),
     leaderId: etcdId(shape.etcdLeader),
@@ -179,7 +183,7 @@ export const patroniSettings: PatroniSettings = {
 
 const lsn = 0x3_05_1a_48;
 
-function patroniClaim(name: string, shape: Shape): PatroniClaim {
+function patroniStatus(name: string, shape: StackShape): PatroniProbeResult {
   const leads = name === shape.patroniLeader;
   const sync = shape.syncStandbys.includes(name);
   const members = names('patroni', shape.patroni);
@@ -223,7 +227,7 @@ function patroniClaim(name: string, shape: Shape): PatroniClaim {
   };
 }
 
-function streams(shape: Shape) {
+function streams(shape: StackShape) {
   return names('patroni', shape.patroni)
     .filter((peer) => peer !== shape.patroniLeader)
     .map((peer) => ({
@@ -234,7 +238,7 @@ function streams(shape: Shape) {
     }));
 }
 
-function postgresClaim(name: string, shape: Shape): PostgresClaim {
+function postgresStatus(name: string, shape: StackShape): PostgresProbeResult {
   const leads = name === shape.patroniLeader;
   const standbys = shape.syncStandbys.map((peer) => `"${peer}"`).join(',');
   const synchronous = {
@@ -257,7 +261,7 @@ function postgresClaim(name: string, shape: Shape): PostgresClaim {
   };
 }
 
-function redisClaim(name: string, shape: Shape): RedisClaim {
+function redisStatus(name: string, shape: StackShape): RedisProbeResult {
   const leads = name === shape.redisMaster;
   return {
     version: '8.0.2',
@@ -281,7 +285,7 @@ function redisClaim(name: string, shape: Shape): RedisClaim {
   };
 }
 
-function sentinelClaim(number: number, shape: Shape): SentinelClaim {
+function sentinelStatus(number: number, shape: StackShape): SentinelProbeResult {
   const peer = (address: string, flags: readonly string[]) => ({ address, flags, sdown: false });
   const others = names('sentinel', shape.sentinel).filter((name) => numberOf(name) !== number);
   const master = {

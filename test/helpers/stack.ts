@@ -5,7 +5,7 @@ import Docker from 'dockerode';
 import { expect, inject, onTestFinished } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from './cli.ts';
-import { turnIfFree } from './turn.ts';
+import { tryAcquireTestLock } from './turn.ts';
 
 /** The engine client for tests. It uses DOCKER_HOST, or else Docker's default socket. */
 export const docker = new Docker();
@@ -14,7 +14,7 @@ export const docker = new Docker();
 export const project = process.env.PAWS_PROJECT ?? 'paws';
 
 /** Selects the test stack explicitly, because a developer's machine may run other stacks too. */
-export const ours = ['--project', project];
+export const projectArgs = ['--project', project];
 
 /** Runs `status --json` once, as a script would. */
 export async function status(stack = project): Promise<{ code: number | null; report: Report; ms: number }> {
@@ -27,21 +27,21 @@ export async function status(stack = project): Promise<{ code: number | null; re
 }
 
 /** Matches the transient reasons caused by slow responses. */
-const isPassing = /(has|have) (not|never) (answered|been asked)/;
+const transientReason = /(has|have) (not|never) (answered|been asked)/;
 
 /** Asserts that `status` reports a healthy stack. It retries only for slow responses on a busy machine. */
 export async function okReport(stack = project): Promise<Report> {
   const report = await eventually(async () => {
     const { report: now } = await status(stack);
     const { reasons } = now.verdict;
-    return reasons.length > 0 && reasons.every(({ text }) => isPassing.test(text)) ? null : now;
+    return reasons.length > 0 && reasons.every(({ text }) => transientReason.test(text)) ? null : now;
   }, 10_000);
   expect(report.verdict).toEqual({ level: 'ok', reasons: [] });
   return report;
 }
 
 /** This file holds the ID of the test run that last started the stack. The source tree does not change during a run. */
-const broughtUp = join(import.meta.dirname, `../../node_modules/.vite/up-${project}`);
+const startedMarkerFile = join(import.meta.dirname, `../../node_modules/.vite/up-${project}`);
 
 /** A test that kills paws-top between creating and starting a helper container leaves it, and only the next helper would remove it. */
 async function removeUnstartedHelpers(): Promise<void> {
@@ -54,14 +54,14 @@ async function removeUnstartedHelpers(): Promise<void> {
 /** Ensures that the full stack from this source tree is running and healthy, from any previous state. For `beforeAll`. */
 export async function ensureStack(): Promise<void> {
   const run = inject('run');
-  if ((await readFile(broughtUp, 'utf8').catch(() => null)) === run) {
+  if ((await readFile(startedMarkerFile, 'utf8').catch(() => null)) === run) {
     const { report } = await status();
     if (report.verdict.level === 'ok' && report.profile === 'full') return removeUnstartedHelpers();
   }
-  const { code, stdout, stderr } = await runCli(['up', 'full', '--install', ...ours], { timeoutMs: 590_000 });
+  const { code, stdout, stderr } = await runCli(['up', 'full', '--install', ...projectArgs], { timeoutMs: 590_000 });
   if (code !== 0) throw new Error(`up full --install: exit ${code}\n${stdout}\n${stderr}`);
-  await mkdir(dirname(broughtUp), { recursive: true });
-  await writeFile(broughtUp, run);
+  await mkdir(dirname(startedMarkerFile), { recursive: true });
+  await writeFile(startedMarkerFile, run);
   await removeUnstartedHelpers();
 }
 
@@ -72,7 +72,7 @@ export async function ensureStack(): Promise<void> {
  */
 export async function ensureImages(): Promise<void> {
   while (!(await hasImages())) {
-    const release = await turnIfFree('stack');
+    const release = await tryAcquireTestLock('stack');
     if (release !== null) return ensureStack().finally(release);
     await pause(200);
   }
@@ -85,10 +85,10 @@ async function hasImages(): Promise<boolean> {
 }
 
 /** Labels of containers started by Compose. The project label is not enough: containers run by hand inherit it from images. */
-export const ofStack = [`com.docker.compose.project=${project}`, 'com.docker.compose.container-number'];
+export const stackLabels = [`com.docker.compose.project=${project}`, 'com.docker.compose.container-number'];
 
 const containers = (): Promise<Docker.ContainerInfo[]> =>
-  docker.listContainers({ all: true, filters: { label: ofStack } });
+  docker.listContainers({ all: true, filters: { label: stackLabels } });
 
 /** Returns the container of a service in the test stack. */
 export async function containerOf(service: string): Promise<Docker.Container> {
@@ -111,7 +111,7 @@ const toUndo = new Set<() => Promise<void>>();
  * Injects a fault into a member for the duration of a test. However the test ends, the fault is undone and the stack is
  * awaited until healthy. The returned function undoes the fault earlier.
  */
-export async function broken(fault: keyof typeof faults, service: string): Promise<() => Promise<void>> {
+export async function injectFaultForTest(fault: keyof typeof faults, service: string): Promise<() => Promise<void>> {
   const target = await containerOf(service);
   let undone: Promise<void> | null = null;
   const undo = () => {
@@ -124,18 +124,21 @@ export async function broken(fault: keyof typeof faults, service: string): Promi
   toUndo.add(undo);
   onTestFinished(async () => {
     await Promise.all([undo(), ...[...toUndo].map((other) => other())]);
-    await healthy();
+    await waitUntilHealthy();
   }, 120_000);
   await faults[fault].inject(target);
   return undo;
 }
 
 /** Waits until `status` exits with 0. Returns the time taken, in ms. */
-export async function healthy(timeoutMs = 100_000): Promise<number> {
+export async function waitUntilHealthy(timeoutMs = 100_000): Promise<number> {
   const begun = performance.now();
-  const { code, stdout, stderr } = await runCli(['status', '--wait', '--timeout', String(timeoutMs / 1000), ...ours], {
-    timeoutMs: timeoutMs + 10_000,
-  });
+  const { code, stdout, stderr } = await runCli(
+    ['status', '--wait', '--timeout', String(timeoutMs / 1000), ...projectArgs],
+    {
+      timeoutMs: timeoutMs + 10_000,
+    },
+  );
   if (code !== 0) throw new Error(`not within ${timeoutMs} ms: healthy; exit ${code}:\n${stdout}${stderr}`);
   return performance.now() - begun;
 }
@@ -144,13 +147,13 @@ export async function healthy(timeoutMs = 100_000): Promise<number> {
  * Polls until the callback neither returns null nor throws, and fails on timeout. Attempts are 50 ms apart. After a
  * slow attempt it waits as long as that took (at most 1 s), to leave CPU for other tests.
  */
-export async function eventually<T>(ask: () => Promise<T | null> | T | null, timeoutMs: number): Promise<T> {
+export async function eventually<T>(attempt: () => Promise<T | null> | T | null, timeoutMs: number): Promise<T> {
   const deadline = performance.now() + timeoutMs;
   for (;;) {
     const begun = performance.now();
     let problem: unknown;
     const answer = await Promise.resolve()
-      .then(ask)
+      .then(attempt)
       .catch((error: unknown) => {
         problem = error;
         return null;
@@ -169,7 +172,7 @@ export async function eventually<T>(ask: () => Promise<T | null> | T | null, tim
 export async function engineEvents(service: string) {
   const { id } = await containerOf(service);
   const stream = await docker.getEvents({ filters: { container: [id], type: ['container'] } });
-  const seen: { action: string; at: number }[] = [];
+  const received: { action: string; at: number }[] = [];
   const waiting = new Set<() => void>();
   let rest = '';
   stream.on('data', (chunk: Buffer) => {
@@ -177,28 +180,28 @@ export async function engineEvents(service: string) {
     rest = lines.pop() ?? '';
     for (const line of lines.filter(Boolean)) {
       const { Action, timeNano } = JSON.parse(line) as { Action: string; timeNano: number };
-      seen.push({ action: Action, at: timeNano / 1e6 });
+      received.push({ action: Action, at: timeNano / 1e6 });
     }
-    for (const look of waiting) look();
+    for (const checkEvents of waiting) checkEvents();
   });
   return {
     /** Resolves with the time of the next event with this action, by the engine's clock (fractional epoch ms). */
     next: (action: string, timeoutMs = 5_000) =>
       new Promise<number>((resolve, reject) => {
-        const look = () => {
-          const index = seen.findIndex((event) => event.action === action);
-          const [event] = index < 0 ? [] : seen.splice(index, 1);
+        const checkEvents = () => {
+          const index = received.findIndex((event) => event.action === action);
+          const [event] = index < 0 ? [] : received.splice(index, 1);
           if (event === undefined) return;
           clearTimeout(timer);
-          waiting.delete(look);
+          waiting.delete(checkEvents);
           resolve(event.at);
         };
         const timer = setTimeout(() => {
-          waiting.delete(look);
+          waiting.delete(checkEvents);
           reject(new Error(`not within ${timeoutMs} ms: the engine's word of ${action}`));
         }, timeoutMs);
-        waiting.add(look);
-        look();
+        waiting.add(checkEvents);
+        checkEvents();
       }),
     close: () => (stream as unknown as { destroy(): void }).destroy(),
   };

@@ -12,10 +12,10 @@ export const tally: Reporter = {
     const count = (state: string) => tests.filter((test) => test.result().state === state).length;
     // A file that fails to load, or an error outside any test, is a failure that no test reports.
     const unloaded = modules.filter((module) => module.errors().length > 0).length + errors.length;
-    const again = tests
+    const flaky = tests
       .filter((test) => test.diagnostic()?.flaky === true)
       .map((test) => `  ${test.fullName}\n    ${test.result().errors?.[0]?.message.slice(0, 4_000) ?? ''}\n`);
-    if (again.length > 0) process.stdout.write(`\nPassed only when tried once more:\n${again.join('')}`);
+    if (flaky.length > 0) process.stdout.write(`\nPassed only when tried once more:\n${flaky.join('')}`);
     const seconds = Math.round((Date.now() - began) / 1_000);
     process.stdout.write(
       `\n${Math.floor(seconds / 60)} min ${seconds % 60} s on ${availableParallelism()} cores\nTests: ${count('passed')} passed, ${count('failed') + unloaded} failed, ${count('skipped')} skipped\n`,

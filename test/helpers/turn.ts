@@ -18,30 +18,30 @@ declare module 'vitest' {
 }
 
 /** Waits for the lock and resolves with a function that releases it. Exiting the process also releases it. */
-export async function takeTurn(of: string): Promise<() => void> {
+export async function acquireTestLock(lockName: string): Promise<() => void> {
   for (;;) {
-    const release = await turnIfFree(of);
+    const release = await tryAcquireTestLock(lockName);
     if (release !== null) return release;
-    const holder = connect(pathOf(of)).resume();
+    const holder = connect(pathOf(lockName)).resume();
     // Connection refused means that the lock was just released.
     await once(holder, 'close').catch(() => pause(20));
   }
 }
 
-function pathOf(of: string): string {
-  const name = `paws-top-turn-${inject('run')}-${of}`;
+function pathOf(lockName: string): string {
+  const name = `paws-top-turn-${inject('run')}-${lockName}`;
   // A Linux abstract socket disappears with its process, however that exits; a socket file would remain.
   return process.platform === 'linux' ? `\0${name}` : join(tmpdir(), name);
 }
 
 /** Takes the lock, or returns null if it is held. The holder listens on a socket, and waiters connect to it. */
-export async function turnIfFree(of: string): Promise<(() => void) | null> {
+export async function tryAcquireTestLock(lockName: string): Promise<(() => void) | null> {
   const waiting = new Set<Socket>();
   const server = createServer((socket) => {
     waiting.add(socket.on('error', () => {}).unref());
   });
   try {
-    await once(server.listen(pathOf(of)), 'listening');
+    await once(server.listen(pathOf(lockName)), 'listening');
   } catch (error) {
     if (error instanceof Error && 'code' in error && error.code === 'EADDRINUSE') return null;
     throw error;

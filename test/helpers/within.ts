@@ -1,23 +1,23 @@
 import { spawnSync } from 'node:child_process';
 
 /** Node's startup time on the machines that the time limits were chosen for. */
-const usualStartMs = 50;
+const baselineStartMs = 50;
 /** The largest allowance for a slow machine. Timings from an even slower one are meaningless. */
-const slowest = 6;
+const maxSlowdown = 6;
 
 /**
  * Asserts that a real operation met a time limit. The speed of shared machines varies, so on a miss the machine is
  * measured: if Node starts three times slower than normal, the limit is tripled and a note is printed. A test that
  * misses that limit too is retried once before it fails (see vitest.config.ts).
  */
-export function within(tookMs: number | null | undefined, limitMs: number): void {
+export function expectWithinMs(tookMs: number | null | undefined, limitMs: number): void {
   if (typeof tookMs !== 'number') throw new Error('it never happened, so it took no time');
   if (tookMs <= limitMs) return;
   const startMs = Math.min(...Array.from({ length: 3 }, nodeStart));
-  const slowness = Math.min(slowest, Math.max(1, startMs / usualStartMs));
-  const said = `it took ${Math.round(tookMs)} ms, and Node takes ${Math.round(startMs)} ms to start here`;
-  if (tookMs > limitMs * slowness) throw new Error(`not within ${limitMs} ms: ${said}`);
-  process.stdout.write(`slow machine: the limit is ${limitMs} ms, ${said}\n`);
+  const slowness = Math.min(maxSlowdown, Math.max(1, startMs / baselineStartMs));
+  const detail = `it took ${Math.round(tookMs)} ms, and Node takes ${Math.round(startMs)} ms to start here`;
+  if (tookMs > limitMs * slowness) throw new Error(`not within ${limitMs} ms: ${detail}`);
+  process.stdout.write(`slow machine: the limit is ${limitMs} ms, ${detail}\n`);
 }
 
 function nodeStart(): number {

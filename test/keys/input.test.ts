@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createInput, type Piece } from '../../source/keys/input.ts';
+import { createTerminalInputParser, type InputChunk } from '../../source/keys/input.ts';
 
 const esc = '\x1b[27u';
 
@@ -31,21 +31,21 @@ const reports = {
   'Kitty graphics': '\x1b_Gi=31;OK\x1b\\',
 } as const;
 
-const keysOf = (pieces: readonly Piece[]): string =>
+const keysOf = (pieces: readonly InputChunk[]): string =>
   pieces.map((piece) => ('keys' in piece ? piece.keys : '')).join('');
-const reportsOf = (pieces: readonly Piece[]): readonly string[] =>
+const reportsOf = (pieces: readonly InputChunk[]): readonly string[] =>
   pieces.flatMap((piece) => ('report' in piece ? [piece.report] : []));
 
 /** Returns an input parser that has already received a key press. */
 function inUse() {
-  const input = createInput();
+  const input = createTerminalInputParser();
   expect(input.push('j')).toEqual([{ keys: 'j' }]);
   return input;
 }
 
 for (const [name, report] of Object.entries(reports)) {
   test(`${name} is no key: whole, behind an Esc, between keys, and cut anywhere, however late its rest comes`, () => {
-    expect(createInput().push(report)).toEqual([{ report }]);
+    expect(createTerminalInputParser().push(report)).toEqual([{ report }]);
     expect(inUse().push(`\x1b${report}S`)).toEqual([{ keys: esc }, { report }, { keys: 'S' }]);
     expect(inUse().push(`r${report}S`)).toEqual([{ keys: 'r' }, { report }, { keys: 'S' }]);
     for (let cut = 1; cut < report.length; cut += 1) {
@@ -100,8 +100,11 @@ test('any mix of keys and terminal reports, split anywhere, yields exactly the k
 });
 
 test('a mouse click whose leading Esc was consumed by another reader is not treated as text', () => {
-  expect(createInput().push('[<0;12;7M[<0;12;7m')).toEqual([{ report: '\x1b[<0;12;7M' }, { report: '[<0;12;7m' }]);
-  expect(createInput().push('[M S&r')).toEqual([{ report: '\x1b[M S&' }, { keys: 'r' }]);
+  expect(createTerminalInputParser().push('[<0;12;7M[<0;12;7m')).toEqual([
+    { report: '\x1b[<0;12;7M' },
+    { report: '[<0;12;7m' },
+  ]);
+  expect(createTerminalInputParser().push('[M S&r')).toEqual([{ report: '\x1b[M S&' }, { keys: 'r' }]);
   expect(inUse().push('r[<0;12;7MS')).toEqual([{ keys: 'r' }, { report: '[<0;12;7M' }, { keys: 'S' }]);
   expect(inUse().push(']11;rgb:1e1e/1e1e/1e1e\x1b\\S')).toEqual([
     { report: ']11;rgb:1e1e/1e1e/1e1e\x1b\\' },
@@ -110,7 +113,7 @@ test('a mouse click whose leading Esc was consumed by another reader is not trea
 });
 
 test('typed keys are delivered immediately, and a lone Esc after 30 ms', () => {
-  const input = createInput();
+  const input = createTerminalInputParser();
   for (const typed of '[<0;12;7M]11;rgb:[[O') {
     expect(input.push(typed)).toEqual([{ keys: typed }]);
     expect(input.patience()).toBe(null);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { chordsOf, type KeyFlags, showChord } from '../../source/keys/chord.ts';
-import { resolve } from '../../source/keys/resolve.ts';
+import { resolveChord } from '../../source/keys/resolve.ts';
 
 const none: KeyFlags = {
   upArrow: false,
@@ -22,30 +22,30 @@ const none: KeyFlags = {
 };
 
 test('the innermost scope that binds a key wins', () => {
-  expect(resolve('enter', ['dialog', 'list', 'global'])).toMatchObject({ binding: { id: 'dialog.accept' } });
-  expect(resolve('enter', ['list', 'global'])).toMatchObject({ binding: { id: 'list.open' } });
-  expect(resolve('q', ['dialog', 'list', 'global'])).toMatchObject({ binding: { id: 'screen.quit' } });
+  expect(resolveChord('enter', ['dialog', 'list', 'global'])).toMatchObject({ binding: { id: 'dialog.accept' } });
+  expect(resolveChord('enter', ['list', 'global'])).toMatchObject({ binding: { id: 'list.open' } });
+  expect(resolveChord('q', ['dialog', 'list', 'global'])).toMatchObject({ binding: { id: 'screen.quit' } });
 });
 
 test('in a text field, printable characters are text and control keys stay bindings', () => {
   for (const chord of ['q', 'j', '?', ':', '1', 'ä', '数', '😀']) {
-    expect(resolve(chord, ['text', 'list', 'global'])).toEqual({ text: chord });
+    expect(resolveChord(chord, ['text', 'list', 'global'])).toEqual({ text: chord });
   }
-  expect(resolve('space', ['text', 'global'])).toEqual({ text: ' ' });
-  expect(resolve('ctrl+c', ['text', 'list', 'global'])).toMatchObject({ binding: { id: 'screen.quit-now' } });
-  expect(resolve('ctrl+u', ['text', 'list', 'global'])).toMatchObject({ binding: { id: 'text.erase-all' } });
+  expect(resolveChord('space', ['text', 'global'])).toEqual({ text: ' ' });
+  expect(resolveChord('ctrl+c', ['text', 'list', 'global'])).toMatchObject({ binding: { id: 'screen.quit-now' } });
+  expect(resolveChord('ctrl+u', ['text', 'list', 'global'])).toMatchObject({ binding: { id: 'text.erase-all' } });
 });
 
 test('a disabled binding is skipped, and an outer scope can match instead', () => {
-  expect(resolve('enter', ['dialog', 'list'], ({ scope }) => scope !== 'dialog')).toMatchObject({
+  expect(resolveChord('enter', ['dialog', 'list'], ({ scope }) => scope !== 'dialog')).toMatchObject({
     binding: { id: 'list.open' },
   });
-  expect(resolve('s', ['list', 'global'], ({ id }) => id !== 'list.sort')).toBeNull();
+  expect(resolveChord('s', ['list', 'global'], ({ id }) => id !== 'list.sort')).toBeNull();
 });
 
 test('an unbound chord resolves to null', () => {
-  expect(resolve('K', ['list', 'global'])).toBeNull();
-  expect(resolve('ctrl+k', ['list', 'global'])).toBeNull();
+  expect(resolveChord('K', ['list', 'global'])).toBeNull();
+  expect(resolveChord('ctrl+k', ['list', 'global'])).toBeNull();
 });
 
 test('several keys that arrive in one read become separate chords', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { keyGroups, keysMarkdown, keysText, ofLogs } from '../../source/keys/markdown.ts';
+import { isLogBinding, keyGroups, keysMarkdown, keysText } from '../../source/keys/markdown.ts';
 import { mouseHelp } from '../../source/keys/mouse.ts';
 import { bindings } from '../../source/keys/table.ts';
 import { type Binding, scopes } from '../../source/keys/types.ts';
@@ -42,7 +42,7 @@ test('every key that changes the stack is flagged and can be filtered out', () =
 });
 
 test('filtering out the log bindings leaves no key that refers to logs', () => {
-  const without = keyGroups((binding) => !ofLogs(binding)).flatMap(({ bindings: kept }) => kept);
+  const without = keyGroups((binding) => !isLogBinding(binding)).flatMap(({ bindings: kept }) => kept);
   expect(without.filter(({ scope, label, help }) => scope === 'log' || /\blogs?\b/.test(`${label} ${help}`))).toEqual(
     [],
   );

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { piecesOf, stripped } from '../../source/logs/ansi.ts';
+import { parseAnsiSpans, stripEscapeSequences } from '../../source/logs/ansi.ts';
 
-const pieces = (text: string) => piecesOf(text, true).map((piece) => [piece.text, piece.sgr]);
+const pieces = (text: string) => parseAnsiSpans(text, true).map((piece) => [piece.text, piece.sgr]);
 
 test('text without escape sequences is one piece, and empty text yields no pieces', () => {
   expect(pieces('plain, 漢字\tand \x07')).toEqual([['plain, 漢字\tand \x07', '']]);
@@ -33,7 +33,7 @@ test.each([
   ['\x1b[31 mwith an intermediate', ''],
   ['\x1b(mno CSI', ''],
 ])('%j has the style %j', (text, sgr) => {
-  expect(pieces(text)).toEqual([[stripped(text), sgr]]);
+  expect(pieces(text)).toEqual([[stripEscapeSequences(text), sgr]]);
 });
 
 test('adjacent pieces with the same style are merged, whatever sequences separate them', () => {
@@ -41,7 +41,7 @@ test('adjacent pieces with the same style are merged, whatever sequences separat
     ['abc', '31'],
     ['d', ''],
   ]);
-  expect(piecesOf('\x1b[31ma\x1b[32mb', false)).toEqual([{ text: 'ab', sgr: '' }]);
+  expect(parseAnsiSpans('\x1b[31ma\x1b[32mb', false)).toEqual([{ text: 'ab', sgr: '' }]);
 });
 
 test.each([
@@ -63,14 +63,14 @@ test.each([
   ['a\x1b\x1b[31mb', 'ab'],
   ['a\x1b漢', 'a漢'],
 ])('%j is stripped to %j', (text, read) => {
-  expect(stripped(text)).toBe(read);
+  expect(stripEscapeSequences(text)).toBe(read);
 });
 
 test('the text is truncated to the requested length, not counting escape sequences', () => {
-  expect(piecesOf('\x1b[31mabc\x1b[32mdef', true, 4)).toEqual([
+  expect(parseAnsiSpans('\x1b[31mabc\x1b[32mdef', true, 4)).toEqual([
     { text: 'abc', sgr: '31' },
     { text: 'd', sgr: '32' },
   ]);
-  expect(piecesOf('abc', true, 2)).toEqual([{ text: 'ab', sgr: '' }]);
-  expect(piecesOf('abc', true, 0)).toEqual([]);
+  expect(parseAnsiSpans('abc', true, 2)).toEqual([{ text: 'ab', sgr: '' }]);
+  expect(parseAnsiSpans('abc', true, 0)).toEqual([]);
 });

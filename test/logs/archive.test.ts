@@ -15,11 +15,11 @@ import { join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { openArchive, readArchived } from '../../source/logs/archive/archive-read.ts';
+import { openArchive, readArchivedLines } from '../../source/logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../source/logs/archive/archive-write.ts';
-import type { LineKind, Moment } from '../../source/logs/types.ts';
+import type { LineKind, LogTimestamp } from '../../source/logs/types.ts';
 
-type Written = { kind: LineKind; at: Moment; text: Buffer };
+type Written = { kind: LineKind; at: LogTimestamp; text: Buffer };
 
 function directory(): string {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
@@ -27,32 +27,32 @@ function directory(): string {
   return dir;
 }
 
-const begun = Date.UTC(2026, 10, 23, 21, 10, 57, 123);
+const startedAt = Date.UTC(2026, 10, 23, 21, 10, 57, 123);
 const line = (source: number, { kind, at, text }: Written) => ({ source, kind, at, entry: at, text, cut: 0 });
 const numbered = (number: number): Written => ({
   kind: 'out',
-  at: { ms: begun + number, ns: 456_789 },
+  at: { ms: startedAt + number, ns: 456_789 },
   text: Buffer.from(`line ${number}`),
 });
 const sourceOf = (index: number) => ({ service: `web${index}`, container: `paws-web${index}-1` });
-const unheard = (line: string) => expect(line).toBe('nothing to say');
+const failOnMessage = (line: string) => expect(line).toBe('nothing to say');
 
 async function readBack(
   dir: string,
-  options: { since?: Moment; tail?: number; said?: string[]; service?: string } = {},
+  options: { since?: LogTimestamp; tail?: number; said?: string[]; service?: string } = {},
 ) {
   const archive = await openArchive(dir);
   const lines: Written[] = [];
   for (const { service, files } of archive.sources) {
     if (options.service !== undefined && options.service !== service) continue;
-    await readArchived({
+    await readArchivedLines({
       dir,
       files,
       since: options.since ?? null,
       tail: options.tail ?? null,
       line: (at, kind, text) => lines.push({ kind, at, text: Buffer.from(text) }),
       ready: async () => {},
-      say: options.said === undefined ? unheard : (line) => options.said?.push(line),
+      say: options.said === undefined ? failOnMessage : (line) => options.said?.push(line),
       signal: new AbortController().signal,
     });
   }
@@ -72,8 +72,8 @@ test('arbitrary lines are read back unchanged across rotated files', async () =>
   await fc.assert(
     fc.asyncProperty(lines, fc.integer({ min: 200, max: 20_000 }), fc.nat(20), async (given, rotateBytes, every) => {
       const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
-      const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard, rotateBytes });
-      let ms = begun;
+      const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage, rotateBytes });
+      let ms = startedAt;
       const written: Written[] = [];
       for (const { step, ns, kind, text } of given) {
         ms += step;
@@ -91,7 +91,7 @@ test('arbitrary lines are read back unchanged across rotated files', async () =>
 
 test('archive files are gzipped text, named by service and start time, and readable only by the owner', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage });
   writer.add(line(0, numbered(0)));
   writer.add({ ...line(0, { ...numbered(1), kind: 'err' }), cut: 1_234 });
   await writer.close();
@@ -110,7 +110,7 @@ test('archive files are gzipped text, named by service and start time, and reada
 
 test('flushed lines are readable even if the writer was never closed', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage });
   const lines = Array.from({ length: 500 }, (_, index) => numbered(index));
   for (const each of lines) writer.add(line(0, each));
   await writer.flush();
@@ -126,7 +126,7 @@ test('flushed lines are readable even if the writer was never closed', async () 
 
 test('a corrupt file is read up to the corruption, with a warning', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage });
   for (let number = 0; number < 20_000; number++) writer.add(line(0, numbered(number)));
   await writer.close();
   const [name = ''] = readdirSync(dir);
@@ -134,16 +134,16 @@ test('a corrupt file is read up to the corruption, with a warning', async () => 
   const file = openSync(path, 'r+');
   writeSync(file, Buffer.alloc(400, 0xff), 0, 400, Math.floor(statSync(path).size * 0.8));
   closeSync(file);
-  const said: string[] = [];
-  const lines = await readBack(dir, { said });
+  const messages: string[] = [];
+  const lines = await readBack(dir, { said: messages });
   expect(lines.length).toBeGreaterThan(1_000);
   expect(lines.length).toBeLessThan(20_000);
-  expect(said).toEqual([expect.stringContaining(`${name} is damaged`)]);
+  expect(messages).toEqual([expect.stringContaining(`${name} is damaged`)]);
 });
 
 test('since and tail skip older lines across files', async () => {
   const dir = directory();
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: unheard, rotateBytes: 1_000 });
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: failOnMessage, rotateBytes: 1_000 });
   for (let number = 0; number < 300; number++) {
     writer.add(line(0, numbered(number * 100)));
     if (number % 25 === 0) await writer.flush();
@@ -154,7 +154,7 @@ test('since and tail skip older lines across files', async () => {
   expect(texts(await readBack(dir, { tail: 3 }))).toEqual(['line 29700', 'line 29800', 'line 29900']);
   expect(texts(await readBack(dir, { tail: 120 }))).toHaveLength(120);
   expect(texts(await readBack(dir, { tail: 0 }))).toEqual([]);
-  const since = { ms: begun + 20_000, ns: 456_789 };
+  const since = { ms: startedAt + 20_000, ns: 456_789 };
   expect(texts(await readBack(dir, { since }))[0]).toBe('line 20000');
   expect(texts(await readBack(dir, { since: { ...since, ns: 456_790 } }))[0]).toBe('line 20100');
   expect(texts(await readBack(dir, { since, tail: 1_000 }))).toHaveLength(100);
@@ -162,9 +162,15 @@ test('since and tail skip older lines across files', async () => {
 
 test('over the size limit, the oldest files are removed with a notice, but never the open one', async () => {
   const dir = directory();
-  const said: string[] = [];
+  const messages: string[] = [];
   const limit = 100_000;
-  const writer = await openArchiveWriter({ dir, limit, sourceOf, say: (line) => said.push(line), rotateBytes: 40_000 });
+  const writer = await openArchiveWriter({
+    dir,
+    limit,
+    sourceOf,
+    say: (line) => messages.push(line),
+    rotateBytes: 40_000,
+  });
   const noise = Buffer.from(
     Array.from({ length: 900 }, (_, index) => (index * index * 31 + index * 7) % 251 || 1).filter(
       (byte) => byte !== 10,
@@ -184,8 +190,8 @@ test('over the size limit, the oldest files are removed with a notice, but never
   await writer.flush();
   const size = readdirSync(dir).reduce((sum, name) => sum + statSync(join(dir, name)).size, 0);
   expect(size).toBeLessThanOrEqual(limit);
-  expect(said.length).toBeGreaterThan(0);
-  expect(said[0]).toMatch(
+  expect(messages.length).toBeGreaterThan(0);
+  expect(messages[0]).toMatch(
     /^removed the (oldest file|\d oldest files) \(0\.\d MB\), begun until 2026-11-23T21:10:57\.\d{3}Z: the limit is 0\.1 MB$/,
   );
   await writer.close();
@@ -213,7 +219,7 @@ test('two writers that start in the same millisecond use separate files', async 
       dir,
       limit: 2 ** 30,
       sourceOf: () => ({ service: 'web', container }),
-      say: unheard,
+      say: failOnMessage,
     });
     writer.add(line(0, numbered(0)));
     await writer.close();
@@ -226,8 +232,8 @@ test('two writers that start in the same millisecond use separate files', async 
 
 test('if the open file is removed, writing continues in a new file', async () => {
   const dir = directory();
-  const said: string[] = [];
-  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: (line) => said.push(line) });
+  const messages: string[] = [];
+  const writer = await openArchiveWriter({ dir, limit: 2 ** 30, sourceOf, say: (line) => messages.push(line) });
   writer.add(line(0, numbered(0)));
   await writer.flush();
   const [name = ''] = readdirSync(dir);
@@ -236,7 +242,7 @@ test('if the open file is removed, writing continues in a new file', async () =>
   writer.add(line(0, numbered(1)));
   await writer.close();
   expect(await readBack(dir)).toEqual([numbered(1)]);
-  expect(said).toEqual([`${name} was removed while it was written; what comes from now on is kept in a new one`]);
+  expect(messages).toEqual([`${name} was removed while it was written; what comes from now on is kept in a new one`]);
 });
 
 test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(300)])(
@@ -247,7 +253,7 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
       dir,
       limit: 2 ** 30,
       sourceOf: () => ({ service, container: 'c' }),
-      say: unheard,
+      say: failOnMessage,
     });
     writer.add(line(0, numbered(0)));
     await writer.close();
@@ -260,16 +266,16 @@ test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(
 test('reading a file without newlines stops at the line length limit', async () => {
   const dir = directory();
   writeFileSync(join(dir, 'zeros.gz'), gzipSync(Buffer.alloc(2 ** 25)));
-  const said: string[] = [];
-  await readArchived({
+  const messages: string[] = [];
+  await readArchivedLines({
     dir,
     files: [{ name: 'zeros.gz', service: 'web', startedAt: 0, copy: 0 }],
     since: null,
     tail: null,
     line: () => expect.fail('there is no line'),
     ready: async () => {},
-    say: (text) => said.push(text),
+    say: (text) => messages.push(text),
     signal: new AbortController().signal,
   });
-  expect(said).toEqual([expect.stringContaining('8 MiB')]);
+  expect(messages).toEqual([expect.stringContaining('8 MiB')]);
 });

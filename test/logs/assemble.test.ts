@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { assembler, lineLimit } from '../../source/logs/assemble.ts';
+import { createLineAssembler, maxLogLineBytes } from '../../source/logs/assemble.ts';
 import { chunked, frame } from './frame.ts';
 
 const part = 16 * 1024;
@@ -8,12 +8,12 @@ const second = '2026-11-23T21:24:36';
 const stamped = (nano: number, text: Uint8Array | string) =>
   Buffer.concat([Buffer.from(`${second}.${String(nano).padStart(9, '0')}Z `), Buffer.from(text)]);
 
-type Wrote = { kind: string; nano: number; text: Buffer };
+type WrittenLine = { kind: string; nano: number; text: Buffer };
 type Read = { kind: string; nano: number; text: Buffer; cut: number };
 
 function read(chunks: readonly Uint8Array[], { framed = true, stampsParts = false, whole = true } = {}): Read[] {
   const lines: Read[] = [];
-  const lineReader = assembler({
+  const lineReader = createLineAssembler({
     framed,
     stampsParts,
     now: () => 0,
@@ -26,28 +26,28 @@ function read(chunks: readonly Uint8Array[], { framed = true, stampsParts = fals
 }
 
 /** Splits a line as Docker does: into 16 KiB parts that all have the first part's timestamp. */
-function messages({ nano, text }: Wrote): Buffer[] {
+function messages({ nano, text }: WrittenLine): Buffer[] {
   const found: Buffer[] = [];
   let at = 0;
   for (; text.length - at >= part; at += part) found.push(stamped(nano, text.subarray(at, at + part)));
   return [...found, stamped(nano, Buffer.concat([text.subarray(at), Buffer.from('\n')]))];
 }
 
-const expected = (lines: readonly Wrote[]): Read[] =>
+const expected = (lines: readonly WrittenLine[]): Read[] =>
   lines.map(({ kind, nano, text }) => {
     let end = text.length;
     while (end > 0 && text[end - 1] === 13) end--;
-    const kept = end > lineLimit ? lastState(text.subarray(0, end)) : text.subarray(0, end);
-    return { kind, nano, text: kept.subarray(0, lineLimit), cut: Math.max(0, kept.length - lineLimit) };
+    const kept = end > maxLogLineBytes ? lastState(text.subarray(0, end)) : text.subarray(0, end);
+    return { kind, nano, text: kept.subarray(0, maxLogLineBytes), cut: Math.max(0, kept.length - maxLogLineBytes) };
   });
 
 /** Returns what a terminal shows of a line that overwrites itself with carriage returns. */
 const lastState = (text: Buffer): Buffer => text.subarray(text.lastIndexOf(13) + 1);
 
 /** Drops the overwritten text of over-long lines, because how much of it is kept depends on how the line was split. */
-const comparable = (found: readonly Read[], lines: readonly Wrote[]): Read[] =>
+const comparable = (found: readonly Read[], lines: readonly WrittenLine[]): Read[] =>
   found.map((each, at) => {
-    const isLong = (lines[at]?.text.toString('latin1').replace(/\r+$/, '').length ?? 0) > lineLimit;
+    const isLong = (lines[at]?.text.toString('latin1').replace(/\r+$/, '').length ?? 0) > maxLogLineBytes;
     return isLong ? { ...each, text: lastState(each.text) } : each;
   });
 
@@ -55,12 +55,12 @@ const texts = fc.oneof(
   fc.uint8Array({ maxLength: 60 }),
   fc.string({ unit: 'grapheme', maxLength: 20 }).map((text) => Buffer.from(`${text}\r`)),
   fc
-    .constantFrom(part - 1, part, part + 1, 2 * part, lineLimit, lineLimit + 1, 5 * part - 1)
+    .constantFrom(part - 1, part, part + 1, 2 * part, maxLogLineBytes, maxLogLineBytes + 1, 5 * part - 1)
     .map((length) => Buffer.alloc(length, 'ab\r')),
 );
-const wrote = (kinds: readonly string[]) =>
+const writtenLines = (kinds: readonly string[]) =>
   fc.array(fc.tuple(fc.constantFrom(...kinds), texts), { minLength: 1, maxLength: 12 }).map((all) =>
-    all.map(([kind, bytes], at): Wrote => {
+    all.map(([kind, bytes], at): WrittenLine => {
       const text = Buffer.from(bytes).map((byte) => (byte === 10 ? 11 : byte));
       return { kind, nano: at + 1, text: Buffer.from(text) };
     }),
@@ -69,7 +69,7 @@ const cuts = fc.array(fc.nat({ max: 200_000 }), { maxLength: 50 });
 
 test('lines are reassembled unchanged from any parts and chunks, even with invalid UTF-8', () => {
   fc.assert(
-    fc.property(wrote(['out', 'err']), cuts, (lines, at) => {
+    fc.property(writtenLines(['out', 'err']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap((line) => messages(line).map((each) => frame(line.kind, each))));
       expect(comparable(read(chunked(bytes, at)), lines)).toEqual(expected(lines));
     }),
@@ -79,7 +79,7 @@ test('lines are reassembled unchanged from any parts and chunks, even with inval
 
 test('in an unframed TTY stream, timestamps in the middle of long lines are removed', () => {
   fc.assert(
-    fc.property(wrote(['out']), cuts, (lines, at) => {
+    fc.property(writtenLines(['out']), cuts, (lines, at) => {
       const bytes = Buffer.concat(lines.flatMap(messages));
       // A chunk that starts with a timestamp starts a message, so never split at a timestamp within the text.
       expect(comparable(read(chunked(bytes, at), { framed: false }), lines)).toEqual(expected(lines));
@@ -145,7 +145,7 @@ test('random bytes cause no hang or exception, and no line exceeds the limit', (
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), cuts, fc.boolean(), (bytes, at, framed) => {
       for (const { text } of read(chunked(Buffer.from(bytes), at), { framed })) {
-        expect(text.length).toBeLessThanOrEqual(lineLimit);
+        expect(text.length).toBeLessThanOrEqual(maxLogLineBytes);
       }
     }),
   );
@@ -155,6 +155,6 @@ test('a stream without any newline is truncated at the limit, and the dropped by
   const megabyte = Buffer.alloc(1024 * 1024, 'x');
   const [line, ...others] = read([stamped(1, ''), ...Array.from({ length: 20 }, () => megabyte)], { framed: false });
   expect(others).toEqual([]);
-  expect(line?.text.length).toBe(lineLimit);
-  expect(line?.cut).toBe(20 * 1024 * 1024 - lineLimit);
+  expect(line?.text.length).toBe(maxLogLineBytes);
+  expect(line?.cut).toBe(20 * 1024 * 1024 - maxLogLineBytes);
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { createBuffer, defaultBounds } from '../../source/logs/buffer.ts';
-import type { Line, LogBuffer } from '../../source/logs/types.ts';
+import { createLogBuffer, defaultLogBufferBounds } from '../../source/logs/buffer.ts';
+import type { LogBuffer, LogLine } from '../../source/logs/types.ts';
 
 const start = Date.UTC(2026, 10, 23, 21);
 
-function lineAt(source: number, ms: number, ns: number, text: string): Line {
+function lineAt(source: number, ms: number, ns: number, text: string): LogLine {
   const at = { ms, ns };
   return { source, kind: 'out', at, entry: at, text: Buffer.from(text), cut: 0 };
 }
@@ -35,7 +35,7 @@ test('an hour of logs from 13 services, in batches up to a second late, is sorte
   const frame = 125;
   const services = 13;
   const each = 10_000;
-  const deliveries: { readonly at: number; readonly line: Line; readonly number: number }[] = [];
+  const deliveries: { readonly at: number; readonly line: LogLine; readonly number: number }[] = [];
   for (let source = 0; source < services; source += 1) {
     const moments = Float64Array.from({ length: each }, () => random() * hour).sort();
     // Lines buffered in a connection arrive together, and never before earlier lines.
@@ -48,7 +48,7 @@ test('an hour of logs from 13 services, in batches up to a second late, is sorte
     }
   }
   deliveries.sort((a, b) => a.at - b.at);
-  const buffer = createBuffer(defaultBounds);
+  const buffer = createLogBuffer(defaultLogBufferBounds);
   let frames = 0;
   let wrong = 0;
   let late = 0;
@@ -68,29 +68,29 @@ test('an hour of logs from 13 services, in batches up to a second late, is sorte
   expect(late).toBeGreaterThan(50_000);
   expect(wrong).toBe(0);
   expect(misplaced(buffer, 0)).toEqual([]);
-  expect(buffer.counts).toMatchObject({ added: services * each, lost: services * each - defaultBounds.lines });
+  expect(buffer.counts).toMatchObject({ added: services * each, lost: services * each - defaultLogBufferBounds.lines });
   const expected = deliveries.map((delivery) => delivery.number).sort((a, b) => a - b);
   const kept = Array.from({ length: buffer.size }, (_, position) => buffer.text(buffer.slotAt(position)).split(' ')[1]);
-  expect(kept).toEqual(expected.slice(-defaultBounds.lines).map(String));
+  expect(kept).toEqual(expected.slice(-defaultLogBufferBounds.lines).map(String));
 });
 
 test('a flood without settle keeps the newest lines, and the next settle returns all of them', () => {
-  const buffer = createBuffer({ lines: 20_000, bytes: 64_000_000 });
+  const buffer = createLogBuffer({ lines: 20_000, bytes: 64_000_000 });
   for (let number = 0; number < 15_000; number += 1) buffer.add(lineAt(0, start + number, 0, `a${number}`));
   expect(buffer.settle()).toHaveLength(15_000);
   for (let number = 0; number < 15_000; number += 1) buffer.add(lineAt(1, start + 5_000 + number, 0, `b${number}`));
   // Enough lines were added to trigger an automatic merge.
   expect(buffer.counts.added).toBeGreaterThan(15_000);
-  const told = [...buffer.settle()].map(buffer.text);
+  const settledTexts = [...buffer.settle()].map(buffer.text);
   // The evicted lines are the first 5,000 of source a, then 2,500 of each source.
-  expect(told).toEqual(Array.from({ length: 12_500 }, (_, number) => `b${2_500 + number}`));
+  expect(settledTexts).toEqual(Array.from({ length: 12_500 }, (_, number) => `b${2_500 + number}`));
   expect(buffer.size).toBe(20_000);
   expect(buffer.text(buffer.slotAt(0))).toBe('a7500');
   expect(buffer.settle()).toHaveLength(0);
 });
 
 test('lines older than everything in a full buffer are evicted immediately and counted', () => {
-  const buffer = createBuffer({ lines: 100, bytes: 1_000_000 });
+  const buffer = createLogBuffer({ lines: 100, bytes: 1_000_000 });
   for (let number = 0; number < 100; number += 1) buffer.add(lineAt(0, start + number, 0, 'kept'));
   buffer.settle();
   for (let number = 0; number < 30_000; number += 1) buffer.add(lineAt(1, start - 30_000 + number, 0, 'too old'));
@@ -101,7 +101,7 @@ test('lines older than everything in a full buffer are evicted immediately and c
 const memoryOf = ({ shared }: LogBuffer): number => shared.chunks.reduce((sum, chunk) => sum + chunk.byteLength, 0);
 
 test('memory use stays close to the retained size when the chunks become fragmented', () => {
-  const buffer = createBuffer({ lines: 1_000, bytes: 4_000_000 });
+  const buffer = createLogBuffer({ lines: 1_000, bytes: 4_000_000 });
   // One line in a hundred has a future timestamp, so it stays while its neighbours are evicted.
   for (let number = 0; number < 200_000; number += 1) {
     const ahead = number % 100 === 0 ? 1_000_000 : 0;
@@ -116,7 +116,7 @@ test('memory use stays close to the retained size when the chunks become fragmen
 });
 
 test('memory use stays close to the retained size when long lines leave unused space in chunks', () => {
-  const buffer = createBuffer({ lines: 2_000, bytes: 20_000_000 });
+  const buffer = createLogBuffer({ lines: 2_000, bytes: 20_000_000 });
   for (let number = 0; number < 2_000; number += 1) {
     buffer.add(lineAt(0, start + number, 0, 'x'.repeat(number % 2 === 0 ? 65_536 : 500)));
     if (number % 10 === 0) buffer.settle();
@@ -127,7 +127,7 @@ test('memory use stays close to the retained size when long lines leave unused s
 });
 
 test('a line longer than a chunk is truncated, and the dropped bytes are reported', () => {
-  const buffer = createBuffer(defaultBounds);
+  const buffer = createLogBuffer(defaultLogBufferBounds);
   buffer.add({ ...lineAt(0, start, 0, 'x'.repeat(2_000_000)), cut: 5 });
   buffer.settle();
   const slot = buffer.slotAt(0);
@@ -136,7 +136,7 @@ test('a line longer than a chunk is truncated, and the dropped bytes are reporte
 });
 
 test('invalid UTF-8 is displayed as U+FFFD and its bytes are preserved', () => {
-  const buffer = createBuffer(defaultBounds);
+  const buffer = createLogBuffer(defaultLogBufferBounds);
   const text = Buffer.from([0x61, 0xff, 0xc3, 0x62]);
   buffer.add({ ...lineAt(0, start, 0, ''), text });
   buffer.settle();

@@ -1,25 +1,32 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createBuffer } from '../../source/logs/buffer.ts';
-import { type Bounds, type Level, type Line, type LogBuffer, levels, lineKinds } from '../../source/logs/types.ts';
+import { createLogBuffer } from '../../source/logs/buffer.ts';
+import {
+  type LogBuffer,
+  type LogBufferBounds,
+  type LogLevel,
+  type LogLine,
+  lineKinds,
+  logLevels,
+} from '../../source/logs/types.ts';
 
 /** A line in the model. `inherited` is the level passed to an entry's oldest remaining line when its first was evicted. */
-type Kept = Line & { readonly seq: number; readonly body: string; inherited?: Level | null };
+type Kept = LogLine & { readonly seq: number; readonly body: string; inherited?: LogLevel | null };
 
-const levelOf = (text: string): Level | null => levels.find((level) => text.startsWith(level)) ?? null;
+const levelOf = (text: string): LogLevel | null => logLevels.find((level) => text.startsWith(level)) ?? null;
 const byOrder = (a: Kept, b: Kept) =>
   a.entry.ms - b.entry.ms || a.entry.ns - b.entry.ns || a.source - b.source || a.seq - b.seq;
 const sameEntry = (a: Kept, b: Kept) => a.entry.ms === b.entry.ms && a.entry.ns === b.entry.ns && a.source === b.source;
-const continuing = (line: Line) => line.entry !== line.at;
+const continuing = (line: LogLine) => line.entry !== line.at;
 
 /** A reference model of the buffer: an array that is sorted again on every settle. */
-function createModel(bounds: Bounds) {
+function createModel(bounds: LogBufferBounds) {
   let lines: Kept[] = [];
   let waiting: Kept[] = [];
   let seq = 0;
   let added = 0;
   let lost = 0;
-  const levelAt = (all: readonly Kept[], position: number): Level | null => {
+  const levelAt = (all: readonly Kept[], position: number): LogLevel | null => {
     const line = all[position] as Kept;
     if (!continuing(line)) return levelOf(line.body);
     if (line.inherited !== undefined) return line.inherited;
@@ -27,7 +34,7 @@ function createModel(bounds: Bounds) {
     return previous !== undefined && sameEntry(previous, line) ? levelAt(all, position - 1) : null;
   };
   return {
-    add(line: Line) {
+    add(line: LogLine) {
       seq += 1;
       waiting.push({ ...line, seq, body: Buffer.from(line.text).toString() });
     },
@@ -83,13 +90,13 @@ const lineOf = (longest: number) =>
       at: moment,
       /** If set, the line continues the entry with this timestamp. */
       of: fc.option(moment, { freq: 2 }),
-      level: fc.constantFrom('', ...levels),
+      level: fc.constantFrom('', ...logLevels),
       rest: fc.string({ maxLength: 12 }),
       longer: fc.oneof({ weight: 9, arbitrary: fc.constant(0) }, fc.integer({ min: 0, max: longest })),
       cut: fc.nat({ max: 3 }),
     })
     .map(
-      ({ at, of, level, rest, longer, ...line }): Line => ({
+      ({ at, of, level, rest, longer, ...line }): LogLine => ({
         ...line,
         at,
         entry: of ?? at,
@@ -104,8 +111,8 @@ const stepOf = (longest: number) =>
     { weight: 2, arbitrary: fc.constant('levels' as const) },
   );
 
-function check(bounds: Bounds, steps: readonly (readonly Line[] | 'settle' | 'clear' | 'levels')[]) {
-  const buffer = createBuffer(bounds, levelOf);
+function check(bounds: LogBufferBounds, steps: readonly (readonly LogLine[] | 'settle' | 'clear' | 'levels')[]) {
+  const buffer = createLogBuffer(bounds, levelOf);
   const model = createModel(bounds);
   let gone: { slot: number; seq: number }[] = [];
   for (const step of [...steps, 'settle' as const]) {

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { entryTracker } from '../../source/logs/entries.ts';
-import type { Moment } from '../../source/logs/types.ts';
+import { createEntryTracker } from '../../source/logs/entries.ts';
+import type { LogTimestamp } from '../../source/logs/types.ts';
 
 /** A line as `docker logs --timestamps` prints it. */
-export type StampedLine = { readonly at: Moment; readonly text: string };
+export type StampedLine = { readonly at: LogTimestamp; readonly text: string };
 
 /** Loads the lines of one stream from test/fixtures/logs. */
-export function stamped(name: string): readonly StampedLine[] {
+export function loadStampedLines(name: string): readonly StampedLine[] {
   return readFileSync(join(import.meta.dirname, '../fixtures/logs', `${name}.txt`), 'utf8')
     .trimEnd()
     .split('\n')
@@ -20,7 +20,7 @@ export function stamped(name: string): readonly StampedLine[] {
 
 /** Groups lines into multi-line entries. */
 export function entriesOf(lines: readonly StampedLine[]): readonly (readonly string[])[] {
-  const entryOf = entryTracker();
+  const entryOf = createEntryTracker();
   const entries: string[][] = [];
   for (const { at, text } of lines) {
     const begins = entryOf(Buffer.from(text), at) === at;
@@ -31,5 +31,5 @@ export function entriesOf(lines: readonly StampedLine[]): readonly (readonly str
 }
 
 /** Splits text into lines that all arrive within the same millisecond. */
-export const atOnce = (text: string): readonly StampedLine[] =>
+export const simultaneousLines = (text: string): readonly StampedLine[] =>
   text.split('\n').map((line, index) => ({ at: { ms: 1_795_468_800_000, ns: index }, text: line }));

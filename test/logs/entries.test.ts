@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { entryTracker } from '../../source/logs/entries.ts';
-import { atOnce, entriesOf, stamped } from './entries-fixture.ts';
+import { createEntryTracker } from '../../source/logs/entries.ts';
+import { entriesOf, loadStampedLines, simultaneousLines } from './entries-fixture.ts';
 
 /** Summarizes each multi-line entry: its line count and the start of its first and last lines. */
 const long = (entries: readonly (readonly string[])[]) =>
@@ -9,7 +9,7 @@ const long = (entries: readonly (readonly string[])[]) =>
     .map((entry) => [entry.length, entry[0]?.replace(/^[^a-z]* /, '').slice(0, 40), entry.at(-1)?.trim().slice(0, 40)]);
 
 test("PostgreSQL's DETAIL, HINT, CONTEXT, QUERY and multi-line STATEMENT lines are grouped with their message", () => {
-  const entries = entriesOf(stamped('postgres'));
+  const entries = entriesOf(loadStampedLines('postgres'));
   expect(entries.filter((entry) => entry[0]?.includes(' ERROR:  ')).map((entry) => entry.length)).toEqual([
     3, 5, 8, 2, 4, 4,
   ]);
@@ -18,11 +18,11 @@ test("PostgreSQL's DETAIL, HINT, CONTEXT, QUERY and multi-line STATEMENT lines a
       .map((entry) => entry[0] ?? '')
       .filter((line) => !/ (DEBUG|LOG|INFO|NOTICE|WARNING|ERROR|FATAL): {2}/.test(line)),
   ).toEqual([]);
-  expect(entries.flat().length).toBe(stamped('postgres').length);
+  expect(entries.flat().length).toBe(loadStampedLines('postgres').length);
 });
 
 test('Patroni tracebacks, including chained ones, are grouped with the line that logged them', () => {
-  expect(long(entriesOf(stamped('patroni-traces')))).toMatchInlineSnapshot(`
+  expect(long(entriesOf(loadStampedLines('patroni-traces')))).toMatchInlineSnapshot(`
     [
       [
         78,
@@ -39,7 +39,7 @@ test('Patroni tracebacks, including chained ones, are grouped with the line that
 });
 
 test('Patroni and PostgreSQL messages between tracebacks remain separate entries', () => {
-  expect(long(entriesOf(stamped('patroni')))).toMatchInlineSnapshot(`
+  expect(long(entriesOf(loadStampedLines('patroni')))).toMatchInlineSnapshot(`
     [
       [
         25,
@@ -76,13 +76,13 @@ test('Patroni and PostgreSQL messages between tracebacks remain separate entries
 });
 
 test.each(['redis', 'sentinel', 'etcd', 'backend'])('each line of the %s log is its own entry', (name) => {
-  expect(entriesOf(stamped(name)).every((entry) => entry.length === 1)).toBe(true);
+  expect(entriesOf(loadStampedLines(name)).every((entry) => entry.length === 1)).toBe(true);
 });
 
 test('a traceback without a preceding error message is its own entry', () => {
   const text =
     'listening on 8080\nTraceback (most recent call last):\n  File "x.py", line 1\nValueError: no\nlistening again';
-  expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([1, 3, 1]);
+  expect(entriesOf(simultaneousLines(text)).map((entry) => entry.length)).toEqual([1, 3, 1]);
 });
 
 test('a Java exception with its frames and causes is grouped with the line above', () => {
@@ -93,7 +93,7 @@ Caused by: java.net.ConnectException: refused
 	... 12 more
 2026-11-23 21:00:00,124 INFO [main] Orders - next
 com.example.Orders: started`;
-  expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([5, 1, 1]);
+  expect(entriesOf(simultaneousLines(text)).map((entry) => entry.length)).toEqual([5, 1, 1]);
 });
 
 test('a Node error with its frames and properties is one entry, and so is a multi-line object', () => {
@@ -108,7 +108,7 @@ options {
   port: 8080
 }
 done`;
-  expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([1, 6, 3, 1]);
+  expect(entriesOf(simultaneousLines(text)).map((entry) => entry.length)).toEqual([1, 6, 3, 1]);
 });
 
 test('a Go panic with its goroutines is one entry', () => {
@@ -120,18 +120,18 @@ main.main()
 created by main.start
 	/app/main.go:9
 {"level":"info","msg":"started"}`;
-  expect(entriesOf(atOnce(text)).map((entry) => entry.length)).toEqual([7, 1]);
+  expect(entriesOf(simultaneousLines(text)).map((entry) => entry.length)).toEqual([7, 1]);
 });
 
 test('the first line, and any line more than a second after the previous one, starts a new entry', () => {
-  const entryOf = entryTracker();
+  const entryOf = createEntryTracker();
   const line = Buffer.from('  indented');
   const moments = [0, 900, 1800, 2801, 2802].map((ms) => ({ ms, ns: 0 }));
   expect(moments.map((at) => moments.indexOf(entryOf(line, at)))).toEqual([0, 0, 0, 3, 3]);
 });
 
 test('an entry has at most 10 000 lines', () => {
-  const entryOf = entryTracker();
+  const entryOf = createEntryTracker();
   const line = Buffer.from('\tat deep');
   const begun = Array.from({ length: 25_000 }, (_, index) => ({ ms: 0, ns: index }))
     .filter((at) => entryOf(line, at) === at)

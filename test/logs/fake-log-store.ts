@@ -4,7 +4,7 @@ import type { Engine, LogRange } from '../../source/engine/types.ts';
 import { frame } from './frame.ts';
 
 /** Fakes an engine's log API: `since` is inclusive, `tail` is applied first, and the order is always the same. */
-export type LogStore = {
+export type FakeLogStore = {
   readonly logs: Engine['logs'];
   /** The requests received, oldest first. */
   readonly asked: (LogRange & { readonly id: string })[];
@@ -22,7 +22,7 @@ export type LogStore = {
 
 type Entry = { readonly kind: 'out' | 'err'; readonly at: number; readonly text: string };
 
-export function logStore(): LogStore {
+export function createFakeLogStore(): FakeLogStore {
   const entries = new Map<string, Entry[]>();
   const refused = new Map<string, StackError>();
   const open = new Map<PassThrough, { readonly id: string; readonly since: number }>();

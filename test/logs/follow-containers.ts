@@ -6,14 +6,14 @@ import { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { onTestFinished } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
-import { outputOf } from '../../source/engine/demux.ts';
-import { createFollowing, type Reading } from '../../source/logs/follow/following.ts';
+import { readFramedOutput } from '../../source/engine/demux.ts';
+import { createStackLogFollower, type HeadlessLogFollower } from '../../source/logs/follow/following.ts';
 import { docker } from '../helpers/stack.ts';
 
 export const project = 'paws-top-logs';
 
 /** Starts a container that runs a Python script. It is removed when the test finishes. */
-export async function program(
+export async function startScriptContainer(
   service: string,
   script: string,
   { tty = false, log }: { readonly tty?: boolean; readonly log?: Record<string, string> } = {},
@@ -46,7 +46,7 @@ export async function program(
 }
 
 /** A script that prints lines numbered from 0 at a fixed rate, every tenth to stderr. Each starts with the run's number. */
-export const counting = (perSecond: number, seconds: number) => `
+export const countingScript = (perSecond: number, seconds: number) => `
 import os, signal, sys, time
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
 try: run = int(open('/tmp/run').read()) + 1
@@ -63,7 +63,7 @@ time.sleep(600)
 `;
 
 /** Reports the first missing or duplicated number of each run. Empty if all runs are consecutive from 0. */
-export function gaps(texts: readonly string[]): string[] {
+export function findSequenceGaps(texts: readonly string[]): string[] {
   const runs = Map.groupBy(
     texts.map((text) => text.split(' ').map(Number)),
     ([run]) => run,
@@ -75,17 +75,17 @@ export function gaps(texts: readonly string[]): string[] {
 }
 
 /** Counts the lines that a container has written so far, according to the engine. */
-export async function linesOf(container: Docker.Container): Promise<number> {
+export async function countLoggedLines(container: Docker.Container): Promise<number> {
   const wrote = await container.logs({ stdout: true, stderr: true });
-  return (await outputOf(Readable.from([wrote]), Number.POSITIVE_INFINITY)).split('\n').length - 1;
+  return (await readFramedOutput(Readable.from([wrote]), Number.POSITIVE_INFINITY)).split('\n').length - 1;
 }
 
-export type Heard = { readonly kind: string; readonly text: string; readonly at: number; readonly cut: number };
+export type ReceivedLine = { readonly kind: string; readonly text: string; readonly at: number; readonly cut: number };
 
 /** Follows a service of the test project and collects its lines. */
 export function follow(service: string, { host = null as string | null, bound = 1_000_000 } = {}) {
-  const heard: Heard[] = [];
-  const following: Reading = createFollowing({
+  const heard: ReceivedLine[] = [];
+  const following: HeadlessLogFollower = createStackLogFollower({
     connect: () => connectEngine({ host, env: process.env }),
     project: () => project,
     bound,
@@ -110,15 +110,19 @@ export function follow(service: string, { host = null as string | null, bound = 
 }
 
 /** A proxy to Docker's socket that a test can disconnect and restore. */
-export async function breakable(): Promise<{ host: string; cut(): Promise<void>; mend(): Promise<void> }> {
+export async function startBreakableEngineProxy(): Promise<{
+  host: string;
+  cut(): Promise<void>;
+  mend(): Promise<void>;
+}> {
   const folder = mkdtempSync(join(tmpdir(), 'logs-'));
   const path = join(folder, 'engine.sock');
   const sockets = new Set<Socket>();
-  const server = createServer((near) => {
-    const far = dial('/var/run/docker.sock');
+  const server = createServer((client) => {
+    const upstream = dial('/var/run/docker.sock');
     for (const [from, to] of [
-      [near, far],
-      [far, near],
+      [client, upstream],
+      [upstream, client],
     ] as const) {
       sockets.add(from);
       from.on('error', () => {}).on('close', () => to.destroy());

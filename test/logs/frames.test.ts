@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { frameReader } from '../../source/logs/frames.ts';
-import { stampReader } from '../../source/logs/stamp.ts';
+import { createFrameReader } from '../../source/logs/frames.ts';
+import { createTimestampReader } from '../../source/logs/stamp.ts';
 import { chunked, frame } from './frame.ts';
 
 const kinds = fc.constantFrom('out', 'err');
@@ -11,7 +11,7 @@ const cuts = fc.array(fc.nat({ max: 4000 }), { maxLength: 60 });
 /** Parses chunks. Returns the messages, and the offset of the first data that is not a frame, or -1. */
 function read(chunks: readonly Uint8Array[]): { messages: [string, Buffer, number][]; from: number } {
   const messages: [string, Buffer, number][] = [];
-  const frames = frameReader((kind, bytes, from, to, skipped) => {
+  const frames = createFrameReader((kind, bytes, from, to, skipped) => {
     messages.push([kind, Buffer.from(bytes.subarray(from, to)), skipped]);
   });
   for (const chunk of chunks) {
@@ -34,11 +34,11 @@ test('frames are decoded unchanged, wherever the chunks are split', () => {
 
 test('a frame within one chunk is not copied', () => {
   const bytes = frame('out', Buffer.from('text'));
-  let seen: ArrayBufferLike | null = null;
-  frameReader((_, from) => {
-    seen = from.buffer;
+  let receivedBuffer: ArrayBufferLike | null = null;
+  createFrameReader((_, from) => {
+    receivedBuffer = from.buffer;
   }).push(bytes);
-  expect(seen).toBe(bytes.buffer);
+  expect(receivedBuffer).toBe(bytes.buffer);
 });
 
 test('an invalid header is reported, even in the middle of a chunk or across two chunks', () => {
@@ -80,7 +80,7 @@ test('random bytes cause no hang or exception', () => {
 });
 
 const stampOf = (text: string) => {
-  const reader = stampReader();
+  const reader = createTimestampReader();
   const bytes = Buffer.from(text);
   const from = reader.read(bytes, 0, bytes.length);
   return from < 0 ? null : { ms: reader.ms, ns: reader.ns, text: bytes.subarray(from).toString() };
@@ -110,7 +110,7 @@ test.each([
 });
 
 test('the cached second is never reused for a different timestamp', () => {
-  const reader = stampReader();
+  const reader = createTimestampReader();
   fc.assert(
     fc.property(fc.date({ min: new Date(0), max: new Date('9999-12-31'), noInvalidDate: true }), (date) => {
       const text = Buffer.from(`${date.toISOString()} x`);

@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { plain } from '../../source/base/format.ts';
-import { piecesOf, stripped } from '../../source/logs/ansi.ts';
-import { entryTracker } from '../../source/logs/entries.ts';
-import { harmless, harmlessPieces } from '../../source/logs/harmless.ts';
-import { levelOf } from '../../source/logs/levels.ts';
-import { levels } from '../../source/logs/types.ts';
-import { understand } from '../../source/logs/understand.ts';
-import { columnsIn } from '../../source/text/cells.ts';
+import { sanitizeLine } from '../../source/base/format.ts';
+import { parseAnsiSpans, stripEscapeSequences } from '../../source/logs/ansi.ts';
+import { createEntryTracker } from '../../source/logs/entries.ts';
+import { sanitizeForTerminal, toSanitizedPieces } from '../../source/logs/harmless.ts';
+import { parseLogLevel } from '../../source/logs/levels.ts';
+import { logLevels } from '../../source/logs/types.ts';
+import { parseLogLine } from '../../source/logs/understand.ts';
+import { displayWidthOf } from '../../source/text/cells.ts';
 import { widthOf } from '../../source/text/text.ts';
-import { emulator } from '../helpers/emulator.ts';
+import { createTerminalEmulator } from '../helpers/emulator.ts';
 
 const sequences = [
   '\x1b[31m',
@@ -66,7 +66,7 @@ const points = fc.string({ unit: 'binary', maxLength: 200 });
 const lines = fc.oneof(garbage, mixed, units, points);
 
 const shownOf = (line: string): string =>
-  harmlessPieces(line, true)
+  toSanitizedPieces(line, true)
     .map((piece) => piece.text)
     .join('');
 const dangerous = /[\x00-\x1f\x7f-\x9f\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\p{Surrogate}]/u;
@@ -74,11 +74,11 @@ const dangerous = /[\x00-\x1f\x7f-\x9f\u200b-\u200f\u2028-\u202e\u2060-\u206f\uf
 test('sanitized text contains no control characters, for any input', () => {
   fc.assert(
     fc.property(lines, (line) => {
-      const text = harmless(line);
-      expect(harmless(text)).toBe(text);
+      const text = sanitizeForTerminal(line);
+      expect(sanitizeForTerminal(text)).toBe(text);
       for (const shown of [text, shownOf(line)]) {
         expect(shown).not.toMatch(dangerous);
-        expect(plain(shown)).toBe(shown);
+        expect(sanitizeLine(shown)).toBe(shown);
       }
     }),
     { numRuns: 3000 },
@@ -88,10 +88,10 @@ test('sanitized text contains no control characters, for any input', () => {
 test('sanitized text has the same width whether measured whole, by piece or by character', () => {
   fc.assert(
     fc.property(lines, (line) => {
-      const pieces = harmlessPieces(line, true);
+      const pieces = toSanitizedPieces(line, true);
       const text = shownOf(line);
       expect(pieces.reduce((columns, piece) => columns + widthOf(piece.text), 0)).toBe(widthOf(text));
-      expect(columnsIn(text)).toBe(widthOf(text));
+      expect(displayWidthOf(text)).toBe(widthOf(text));
     }),
     { numRuns: 3000 },
   );
@@ -100,9 +100,9 @@ test('sanitized text has the same width whether measured whole, by piece or by c
 test('keeping colours does not change the text, and only colour and style codes are kept', () => {
   fc.assert(
     fc.property(lines, (line) => {
-      const pieces = piecesOf(line, true);
-      expect(pieces.map((piece) => piece.text).join('')).toBe(stripped(line));
-      expect(stripped(line)).not.toMatch(/[\x1b\x90\x98\x9b-\x9f]/);
+      const pieces = parseAnsiSpans(line, true);
+      expect(pieces.map((piece) => piece.text).join('')).toBe(stripEscapeSequences(line));
+      expect(stripEscapeSequences(line)).not.toMatch(/[\x1b\x90\x98\x9b-\x9f]/);
       for (const { text, sgr } of pieces) {
         expect(text).not.toBe('');
         expect(sgr).toMatch(
@@ -121,8 +121,8 @@ test('a sanitized line takes one row of the measured width and leaves the termin
   );
   await fc.assert(
     fc.asyncProperty(narrowOrHan, async (parts) => {
-      const screen = emulator(200, 3);
-      const pieces = harmlessPieces(parts.join(''), true);
+      const screen = createTerminalEmulator(200, 3);
+      const pieces = toSanitizedPieces(parts.join(''), true);
       const painted = pieces.map(({ text, sgr }) => `\x1b[${sgr}m${text}\x1b[0m`).join('');
       await new Promise<void>((done) => screen.write(`${painted}|\r\nbelow`, done));
       const columns = pieces.reduce((sum, piece) => sum + widthOf(piece.text), 0);
@@ -151,9 +151,9 @@ test('any line yields a known level or none, and parsing loses no message text',
   fc.assert(
     fc.property(head, lines, (beginning, rest) => {
       const line = beginning + rest;
-      expect([...levels, null]).toContain(levelOf(line));
-      const { message, format, level } = understand(line);
-      expect([...levels, null]).toContain(level);
+      expect([...logLevels, null]).toContain(parseLogLevel(line));
+      const { message, format, level } = parseLogLine(line);
+      expect([...logLevels, null]).toContain(level);
       if (format === 'text') expect(line.endsWith(message)).toBe(true);
     }),
     { numRuns: 3000 },
@@ -169,7 +169,7 @@ test('JSON lines are parsed to the same values as by JSON.parse', () => {
   });
   fc.assert(
     fc.property(objects, key, (object, message) => {
-      const { fields, format, message: said } = understand(JSON.stringify({ ...object, msg: message }));
+      const { fields, format, message: said } = parseLogLine(JSON.stringify({ ...object, msg: message }));
       expect({ format, said }).toEqual({ format: 'json', said: message });
       const values = Object.entries(object).map(([, value]) =>
         typeof value === 'string' ? value : JSON.stringify(value),
@@ -184,15 +184,15 @@ test("an entry's timestamp is always that of a received line, for any input", ()
     fc.property(
       fc.array(fc.tuple(fc.uint8Array({ maxLength: 60 }), fc.integer({ min: -2000, max: 2000 }))),
       (stream) => {
-        const entryOf = entryTracker();
-        const seen = new Set<unknown>();
+        const entryOf = createEntryTracker();
+        const timestamps = new Set<unknown>();
         let ms = 0;
         for (const [text, later] of stream) {
           ms += later;
           const at = { ms, ns: 0 };
-          seen.add(at);
+          timestamps.add(at);
           const entry = entryOf(text, at);
-          expect(seen.has(entry)).toBe(true);
+          expect(timestamps.has(entry)).toBe(true);
           if (Math.abs(later) > 1000) expect(entry).toBe(at);
         }
       },
@@ -201,7 +201,7 @@ test("an entry's timestamp is always that of a received line, for any input", ()
 });
 
 /** Returns the best of three run times, in ms. */
-function least(work: () => unknown): number {
+function bestTimeMs(work: () => unknown): number {
   const times = Array.from({ length: 3 }, () => {
     const start = performance.now();
     work();
@@ -211,9 +211,9 @@ function least(work: () => unknown): number {
 }
 
 /** Retries a timing check: a shared machine may be slow for a while, but quadratic code is slow every time. */
-const ever = (holds: () => boolean): boolean => Array.from({ length: 10 }).some(holds);
+const passesAtLeastOnce = (check: () => boolean): boolean => Array.from({ length: 10 }).some(check);
 
-const unpleasant = {
+const pathologicalInputs = {
   spaces: ' ',
   digits: '1',
   brackets: '[',
@@ -231,14 +231,19 @@ const unpleasant = {
   'halves of pairs': '\ud800',
 };
 
-test.each(Object.entries(unpleasant))('a 1 MB line of %s is processed in linear time', (_, unit) => {
+test.each(Object.entries(pathologicalInputs))('a 1 MB line of %s is processed in linear time', (_, unit) => {
   const of = (length: number) => `{"a":"\x1b[${unit.repeat(length / unit.length)}`;
-  const works: ((line: string) => unknown)[] = [levelOf, understand, stripped, (line) => harmlessPieces(line, true)];
+  const works: ((line: string) => unknown)[] = [
+    parseLogLevel,
+    parseLogLine,
+    stripEscapeSequences,
+    (line) => toSanitizedPieces(line, true),
+  ];
   const [short, long] = [of(125_000), of(1_000_000)];
   for (const work of works) {
     // The text is eight times as long, so quadratic code would take sixty-four times as long.
-    expect(ever(() => least(() => work(long)) < 32 * least(() => work(short)) + 20)).toBe(true);
+    expect(passesAtLeastOnce(() => bestTimeMs(() => work(long)) < 32 * bestTimeMs(() => work(short)) + 20)).toBe(true);
   }
   const bytes = Buffer.from(long);
-  expect(ever(() => least(() => entryTracker()(bytes, { ms: 0, ns: 0 })) < 20)).toBe(true);
+  expect(passesAtLeastOnce(() => bestTimeMs(() => createEntryTracker()(bytes, { ms: 0, ns: 0 })) < 20)).toBe(true);
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { harmless, harmlessPieces } from '../../source/logs/harmless.ts';
+import { sanitizeForTerminal, toSanitizedPieces } from '../../source/logs/harmless.ts';
 import { widthOf } from '../../source/text/text.ts';
 
 test.each([
@@ -19,7 +19,7 @@ test.each([
   ['e\u0301', 'e\u0301', 1],
   [`z${'\u0335'.repeat(50)}`, `z${'\u0335'.repeat(4)}`, 1],
 ])('%j is shown as %j', (text, shown, columns) => {
-  expect(harmless(text)).toBe(shown);
+  expect(sanitizeForTerminal(text)).toBe(shown);
   expect(widthOf(shown)).toBe(columns);
 });
 
@@ -31,11 +31,11 @@ test.each([
   ['a\u0301\tx', 'a\u0301       x'],
   ['\x00\tx\t', '␀       x       '],
 ])('a tab in %j is expanded to the next 8-column stop', (text, shown) => {
-  expect(harmless(text)).toBe(shown);
+  expect(sanitizeForTerminal(text)).toBe(shown);
 });
 
 test('tab stops count from the start of the line, not of the piece', () => {
-  expect(harmlessPieces('abc\x1b[31mdef\tg\x1b[0m\th', true)).toEqual([
+  expect(toSanitizedPieces('abc\x1b[31mdef\tg\x1b[0m\th', true)).toEqual([
     { text: 'abc', sgr: '' },
     { text: 'def  g', sgr: '31' },
     { text: '       h', sgr: '' },
@@ -43,9 +43,9 @@ test('tab stops count from the start of the line, not of the piece', () => {
 });
 
 test('the carriage return of a Windows line ending is not shown', () => {
-  expect(harmlessPieces('text\r', true)).toEqual([{ text: 'text', sgr: '' }]);
+  expect(toSanitizedPieces('text\r', true)).toEqual([{ text: 'text', sgr: '' }]);
 });
 
 test('only the start of a long line is processed', () => {
-  expect(harmlessPieces('x'.repeat(1_000_000), true, 100)).toEqual([{ text: 'x'.repeat(100), sgr: '' }]);
+  expect(toSanitizedPieces('x'.repeat(1_000_000), true, 100)).toEqual([{ text: 'x'.repeat(100), sgr: '' }]);
 });

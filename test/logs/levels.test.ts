@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { levelOf } from '../../source/logs/levels.ts';
-import { stamped } from './entries-fixture.ts';
+import { parseLogLevel } from '../../source/logs/levels.ts';
+import { loadStampedLines } from './entries-fixture.ts';
 
 /** Counts a fixture's lines by level. */
 function tally(name: string): Record<string, number> {
   const found: Record<string, number> = {};
-  for (const { text } of stamped(name)) {
-    const level = String(levelOf(text));
+  for (const { text } of loadStampedLines(name)) {
+    const level = String(parseLogLevel(text));
     found[level] = (found[level] ?? 0) + 1;
   }
   return found;
@@ -64,5 +64,5 @@ test.each([
   ['INFORMATION about fatal errors', null],
   ['', null],
 ] as const)('%j is %s', (line, level) => {
-  expect(levelOf(line)).toBe(level);
+  expect(parseLogLevel(line)).toBe(level);
 });

@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
-import { createLogs } from '../../source/logs/logs.ts';
-import type { Following, Line, Logs, Sink } from '../../source/logs/types.ts';
+import { createLogPipeline } from '../../source/logs/logs.ts';
+import type { LogLine, LogPipeline, LogSink, StackLogFollower } from '../../source/logs/types.ts';
 
 /** Creates the logs with a manual clock and fake streams. With `own`, the real follower is used instead. */
 function setUp({ own = false } = {}) {
   let clock = 1_000_000.5;
   let timers: { readonly at: number; readonly run: () => void }[] = [];
-  let sink: Sink = () => {};
+  let sink: LogSink = () => {};
   const follower: { listener: () => void; stopped: number } = { listener: () => {}, stopped: 0 };
-  const following: Following = {
+  const following: StackLogFollower = {
     choose: () => {},
     sources: [],
     trouble: null,
@@ -22,18 +22,18 @@ function setUp({ own = false } = {}) {
       follower.stopped += 1;
     },
   };
-  const ours = (into: Sink) => {
+  const fakeFollow = (into: LogSink) => {
     sink = into;
     return following;
   };
   let connections = 0;
-  const logs = createLogs({
+  const logs = createLogPipeline({
     async connect() {
       connections += 1;
       throw new Error('no engine here');
     },
     project: () => null,
-    ...(own ? {} : { follow: ours }),
+    ...(own ? {} : { follow: fakeFollow }),
     now: () => clock,
     after(ms, run) {
       const timer = { at: clock + ms, run };
@@ -49,7 +49,7 @@ function setUp({ own = false } = {}) {
       return connections;
     },
     follower,
-    add: (line: Line) => sink(line),
+    add: (line: LogLine) => sink(line),
     get timers() {
       return timers.length;
     },
@@ -68,30 +68,30 @@ function setUp({ own = false } = {}) {
   };
 }
 
-function line(ms: number, text: string, ns = 0): Line {
+function line(ms: number, text: string, ns = 0): LogLine {
   const at = { ms, ns };
   return { source: 0, kind: 'out', at, entry: at, text: Buffer.from(text), cut: 0 };
 }
-const texts = ({ buffer }: Logs) =>
+const texts = ({ buffer }: LogPipeline) =>
   Array.from({ length: buffer.size }, (_, index) => buffer.text(buffer.slotAt(index)));
 
 test('subscribers are notified promptly of the first line, then at most ten times per second', () => {
   const { logs, add, pass } = setUp();
-  let told = 0;
+  let notifications = 0;
   logs.subscribe(() => {
-    told += 1;
+    notifications += 1;
     logs.settle();
   });
   add(line(1, 'a'));
-  expect(told).toBe(0);
+  expect(notifications).toBe(0);
   pass(0);
-  expect(told).toBe(1);
+  expect(notifications).toBe(1);
   for (let ms = 0; ms < 2_000; ms += 1) {
     add(line(ms, 'more'));
     pass(1);
   }
-  expect(told).toBeGreaterThanOrEqual(20);
-  expect(told).toBeLessThanOrEqual(21);
+  expect(notifications).toBeGreaterThanOrEqual(20);
+  expect(notifications).toBeLessThanOrEqual(21);
   expect(logs.buffer.size).toBeGreaterThan(1_900);
 });
 
@@ -106,28 +106,28 @@ test('no timer runs while no lines arrive', () => {
 
 test('lines that are settled before the notification fires cause no notification', () => {
   const { logs, add, pass } = setUp();
-  let told = 0;
+  let notifications = 0;
   logs.subscribe(() => {
-    told += 1;
+    notifications += 1;
   });
   add(line(1, 'a'));
   expect(logs.settle()).toBe(true);
   pass(1_000);
-  expect(told).toBe(0);
+  expect(notifications).toBe(0);
 });
 
 test('setting the clock back does not stall notifications', () => {
   const { logs, add, pass } = setUp();
-  let told = 0;
+  let notifications = 0;
   logs.subscribe(() => {
-    told += 1;
+    notifications += 1;
   });
   add(line(1, 'a'));
   pass(0);
   pass(-3_600_000);
   add(line(2, 'b'));
   pass(100);
-  expect(told).toBe(2);
+  expect(notifications).toBe(2);
 });
 
 test('settle returns whether there is anything new to show', () => {
@@ -193,14 +193,14 @@ test('the engine is not connected until services are selected', async () => {
 
 test('close stops the streams and all notifications', () => {
   const all = setUp();
-  let told = 0;
+  let notifications = 0;
   all.logs.subscribe(() => {
-    told += 1;
+    notifications += 1;
   });
   all.add(line(1, 'a'));
   all.logs.close();
   all.pass(1_000);
-  expect(told).toBe(0);
+  expect(notifications).toBe(0);
   expect(all.timers).toBe(0);
   expect(all.follower.stopped).toBe(1);
 });
@@ -216,11 +216,11 @@ test('levels are computed in small slices so that no frame is blocked', () => {
     add({ source: 0, kind: 'out', at, entry: at, text, cut: 0 });
   }
   logs.settle();
-  const asked = vi.spyOn(logs.buffer, 'level');
+  const levelSpy = vi.spyOn(logs.buffer, 'level');
   logs.findLevels();
-  expect(asked.mock.calls.length).toBeLessThan(lines);
+  expect(levelSpy.mock.calls.length).toBeLessThan(lines);
   logs.findLevels();
   pass(10_000);
-  expect(new Set(asked.mock.calls.map(([slot]) => slot)).size).toBe(lines);
-  expect(asked.mock.results.every(({ value }) => value === 'warning')).toBe(true);
+  expect(new Set(levelSpy.mock.calls.map(([slot]) => slot)).size).toBe(lines);
+  expect(levelSpy.mock.results.every(({ value }) => value === 'warning')).toBe(true);
 });

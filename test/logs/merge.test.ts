@@ -1,21 +1,21 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createMerge, type Waiting } from '../../source/logs/merge.ts';
-import type { Line, Moment } from '../../source/logs/types.ts';
+import { createLogMerge, type QueuedLogLine } from '../../source/logs/merge.ts';
+import type { LogLine, LogTimestamp } from '../../source/logs/types.ts';
 
 type Given = { source: number; ms: number; ns: number; text: string };
 
-const lineOf = ({ source, ms, ns, text }: Given, entry: Moment | null = null): Line => {
+const lineOf = ({ source, ms, ns, text }: Given, entry: LogTimestamp | null = null): LogLine => {
   const at = { ms, ns };
   return { source, kind: 'out', at, entry: entry ?? at, text: Buffer.from(text), cut: 0 };
 };
-const told = ({ source, entry, chunk, start, end }: Waiting): Given => ({
+const toGiven = ({ source, entry, chunk, start, end }: QueuedLogLine): Given => ({
   source,
   ms: entry.ms,
   ns: entry.ns,
   text: chunk.toString('utf8', start, end),
 });
-const inOrder = (lines: readonly Given[]) =>
+const sorted = (lines: readonly Given[]) =>
   [...lines].sort((a, b) => a.ms - b.ms || a.ns - b.ns || a.source - b.source);
 
 /** Generates streams that are each sorted, as the engine stores them. */
@@ -23,7 +23,7 @@ const streams = fc
   .array(fc.array(fc.record({ ms: fc.nat(400), ns: fc.nat(3) }), { maxLength: 60 }), { minLength: 1, maxLength: 8 })
   .map((sources) =>
     sources.map((moments, source) =>
-      inOrder(moments.map((moment) => ({ ...moment, source, text: '' }))).map((line, index) => ({
+      sorted(moments.map((moment) => ({ ...moment, source, text: '' }))).map((line, index) => ({
         ...line,
         text: `${source}-${index}${'x'.repeat(index % 90)}`,
       })),
@@ -37,10 +37,10 @@ test('every line is emitted once and sorted, for any interleaving of streams and
       fc.infiniteStream(fc.nat(1_000)),
       fc.integer({ min: 1, max: 80_000 }),
       (given, dice, limit) => {
-        const seen: Given[] = [];
-        const merge = createMerge({
+        const emitted: Given[] = [];
+        const merge = createLogMerge({
           out: (line) => {
-            seen.push(told(line));
+            emitted.push(toGiven(line));
             return true;
           },
           windowMs: 250,
@@ -66,7 +66,7 @@ test('every line is emitted once and sorted, for any interleaving of streams and
           }
           merge.flow();
         }
-        expect(seen).toEqual(inOrder(given.flat()));
+        expect(emitted).toEqual(sorted(given.flat()));
         expect(merge.size).toBe(0);
       },
     ),
@@ -74,44 +74,44 @@ test('every line is emitted once and sorted, for any interleaving of streams and
 });
 
 test('a source that is ahead is paused, and resumed when the others catch up', () => {
-  const asked: string[] = [];
+  const pauseCalls: string[] = [];
   let out = 0;
-  const merge = createMerge({ out: () => ++out > 0, windowMs: 250, limit: 1, clock: () => 0 });
-  const ahead = merge.open(0, (on) => asked.push(on ? 'pause' : 'on'));
+  const merge = createLogMerge({ out: () => ++out > 0, windowMs: 250, limit: 1, clock: () => 0 });
+  const ahead = merge.open(0, (on) => pauseCalls.push(on ? 'pause' : 'on'));
   const behind = merge.open(1, () => {});
-  for (let n = 0; asked.length === 0; n++) {
+  for (let n = 0; pauseCalls.length === 0; n++) {
     ahead.add(lineOf({ source: 0, ms: 1_000 + n, ns: 0, text: 'y'.repeat(1_000) }));
     merge.flow();
     expect(n).toBeLessThan(100);
   }
-  expect({ asked, out }).toEqual({ asked: ['pause'], out: 0 });
+  expect({ asked: pauseCalls, out }).toEqual({ asked: ['pause'], out: 0 });
   behind.end();
   merge.flow();
-  expect(asked).toEqual(['pause', 'on']);
+  expect(pauseCalls).toEqual(['pause', 'on']);
   expect(out).toBeGreaterThan(50);
 });
 
 test('backpressure stops the output without losing lines', () => {
-  const seen: string[] = [];
+  const emitted: string[] = [];
   let wanted = false;
-  const out = (line: Waiting) => {
-    seen.push(told(line).text);
+  const out = (line: QueuedLogLine) => {
+    emitted.push(toGiven(line).text);
     return wanted;
   };
-  const merge = createMerge({ out, windowMs: 250, clock: () => 0 });
+  const merge = createLogMerge({ out, windowMs: 250, clock: () => 0 });
   const inlet = merge.open(0, () => {});
   for (const text of ['a', 'b', 'c']) inlet.add(lineOf({ source: 0, ms: 1, ns: 0, text }));
   inlet.end();
   merge.flow();
-  expect(seen).toEqual(['a']);
+  expect(emitted).toEqual(['a']);
   wanted = true;
   merge.flow();
-  expect(seen).toEqual(['a', 'b', 'c']);
+  expect(emitted).toEqual(['a', 'b', 'c']);
 });
 
 test('slightly out-of-order lines from stdout and stderr of one container are sorted', () => {
-  const seen: string[] = [];
-  const merge = createMerge({ out: (line) => seen.push(told(line).text) > 0, windowMs: 250, clock: () => 0 });
+  const emitted: string[] = [];
+  const merge = createLogMerge({ out: (line) => emitted.push(toGiven(line).text) > 0, windowMs: 250, clock: () => 0 });
   const inlet = merge.open(0, () => {});
   inlet.add(lineOf({ source: 0, ms: 11, ns: 0, text: 'second' }));
   merge.flow();
@@ -120,14 +120,14 @@ test('slightly out-of-order lines from stdout and stderr of one container are so
   inlet.add(lineOf({ source: 0, ms: 12, ns: 0, text: 'of the first' }, { ms: 10, ns: 999_999 }));
   inlet.end();
   merge.flow();
-  expect(seen).toEqual(['first', 'of the first', 'second']);
+  expect(emitted).toEqual(['first', 'of the first', 'second']);
 });
 
 test('live lines are emitted sorted after the window, even if one arrives late', () => {
-  const seen: string[] = [];
+  const emitted: string[] = [];
   let now = 0;
-  const out = (line: Waiting) => seen.push(told(line).text) > 0;
-  const merge = createMerge({ out, windowMs: 250, clock: () => now });
+  const out = (line: QueuedLogLine) => emitted.push(toGiven(line).text) > 0;
+  const merge = createLogMerge({ out, windowMs: 250, clock: () => now });
   const [one, two] = [merge.open(0, () => {}), merge.open(1, () => {})];
   one.caughtUp();
   two.caughtUp();
@@ -137,33 +137,33 @@ test('live lines are emitted sorted after the window, even if one arrives late',
   two.add(lineOf({ source: 1, ms: 5_000, ns: 1, text: 'two, earlier' }));
   two.add(lineOf({ source: 1, ms: 5_100, ns: 1, text: 'three' }));
   merge.flow();
-  expect(seen).toEqual([]);
+  expect(emitted).toEqual([]);
   now = 250;
   merge.flow();
-  expect(seen).toEqual(['two, earlier', 'one']);
+  expect(emitted).toEqual(['two, earlier', 'one']);
   now = 449;
   merge.flow();
-  expect(seen).toHaveLength(2);
+  expect(emitted).toHaveLength(2);
   merge.flush();
-  expect(seen).toEqual(['two, earlier', 'one', 'three']);
+  expect(emitted).toEqual(['two, earlier', 'one', 'three']);
 });
 
 test('live lines wait for a source that is still reading history, and their source is paused meanwhile', () => {
-  const seen: string[] = [];
-  const asked: boolean[] = [];
-  const out = (line: Waiting) => seen.push(told(line).text) > 0;
-  const merge = createMerge({ out, windowMs: 250, limit: 1, clock: () => 1_000 });
-  const [live, behind] = [merge.open(0, (on) => asked.push(on)), merge.open(1, () => {})];
+  const emitted: string[] = [];
+  const pauseCalls: boolean[] = [];
+  const out = (line: QueuedLogLine) => emitted.push(toGiven(line).text) > 0;
+  const merge = createLogMerge({ out, windowMs: 250, limit: 1, clock: () => 1_000 });
+  const [live, behind] = [merge.open(0, (on) => pauseCalls.push(on)), merge.open(1, () => {})];
   live.add(lineOf({ source: 0, ms: 4_000, ns: 0, text: 'old' }));
   live.caughtUp();
   behind.add(lineOf({ source: 1, ms: 3_000, ns: 0, text: 'older' }));
   behind.add(lineOf({ source: 1, ms: 4_500, ns: 0, text: 'last of the old' }));
   for (let n = 0; n < 100; n++) live.add(lineOf({ source: 0, ms: 5_000 + n, ns: 0, text: 'z'.repeat(1_000) }));
   merge.flow();
-  expect(seen).toEqual(['older', 'old']);
-  expect(asked).toEqual([true]);
+  expect(emitted).toEqual(['older', 'old']);
+  expect(pauseCalls).toEqual([true]);
   behind.caughtUp();
   merge.flow();
-  expect(seen).toHaveLength(103);
-  expect(asked).toEqual([true, false]);
+  expect(emitted).toHaveLength(103);
+  expect(pauseCalls).toEqual([true, false]);
 });

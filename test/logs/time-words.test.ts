@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { parseMoment } from '../../source/logs/time-words.ts';
+import { parseTimeInput } from '../../source/logs/time-words.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.parse('2026-11-23T21:04:11.500Z');
 const iso = (typed: string) => {
-  const moment = parseMoment(typed, now);
+  const moment = parseTimeInput(typed, now);
   return moment === null ? null : new Date(moment.ms).toISOString();
 };
 
@@ -30,9 +30,9 @@ test('an ISO time uses its own zone, or local time if it has none', () => {
 });
 
 test('fractional seconds keep nanosecond precision, like log timestamps', () => {
-  expect(parseMoment('2026-11-23T21:04:11.123456789Z', now)?.ns).toBe(456_789);
-  expect(parseMoment('2026-11-23T21:04:11.1234Z', now)?.ns).toBe(400_000);
-  expect(parseMoment('9:00:00.25', now)?.ns).toBe(0);
+  expect(parseTimeInput('2026-11-23T21:04:11.123456789Z', now)?.ns).toBe(456_789);
+  expect(parseTimeInput('2026-11-23T21:04:11.1234Z', now)?.ns).toBe(400_000);
+  expect(parseTimeInput('9:00:00.25', now)?.ns).toBe(0);
 });
 
 test('any other input is rejected with null', () => {
@@ -51,6 +51,6 @@ test('any other input is rejected with null', () => {
     '1',
     'Mar 3',
   ]) {
-    expect([typed, parseMoment(typed, now)]).toEqual([typed, null]);
+    expect([typed, parseTimeInput(typed, now)]).toEqual([typed, null]);
   }
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { understand } from '../../source/logs/understand.ts';
-import { stamped } from './entries-fixture.ts';
+import { parseLogLine } from '../../source/logs/understand.ts';
+import { loadStampedLines } from './entries-fixture.ts';
 
 test('a JSON line is parsed into its message and fields, without time, level and caller', () => {
   expect(
-    understand(
+    parseLogLine(
       '{"level":"warn","ts":"2026-11-23T21:00:00.1Z","caller":"embed/config.go:689","msg":"slow \\"disk\\"","took":"2s","peers":["a","b"],"of":{"a":1},"none":null}',
     ),
   ).toEqual({
@@ -21,21 +21,21 @@ test('a JSON line is parsed into its message and fields, without time, level and
 });
 
 test('a large number keeps all its digits', () => {
-  expect(understand('{"msg":"x","lease":7587883012345678901}').fields).toEqual([['lease', '7587883012345678901']]);
+  expect(parseLogLine('{"msg":"x","lease":7587883012345678901}').fields).toEqual([['lease', '7587883012345678901']]);
 });
 
 test("pino's pid and hostname fields are dropped, but other loggers' pid is kept", () => {
-  expect(understand('{"level":30,"time":1795467600123,"pid":7,"hostname":"h","msg":"up","port":1}')).toEqual({
+  expect(parseLogLine('{"level":30,"time":1795467600123,"pid":7,"hostname":"h","msg":"up","port":1}')).toEqual({
     level: 'info',
     message: 'up',
     fields: [['port', '1']],
     format: 'json',
   });
-  expect(understand('{"level":"info","msg":"up","pid":7}').fields).toEqual([['pid', '7']]);
+  expect(parseLogLine('{"level":"info","msg":"up","pid":7}').fields).toEqual([['pid', '7']]);
 });
 
 test('a field named like a time or level is kept if its value is not one', () => {
-  expect(understand('{"message":"x","time":"3 s","level":"loud","t":5}').fields).toEqual([
+  expect(parseLogLine('{"message":"x","time":"3 s","level":"loud","t":5}').fields).toEqual([
     ['time', '3 s'],
     ['level', 'loud'],
     ['t', '5'],
@@ -43,7 +43,7 @@ test('a field named like a time or level is kept if its value is not one', () =>
 });
 
 test('an object without a message has only fields', () => {
-  expect(understand('{"a":1}')).toEqual({ level: null, message: '', fields: [['a', '1']], format: 'json' });
+  expect(parseLogLine('{"a":1}')).toEqual({ level: null, message: '', fields: [['a', '1']], format: 'json' });
 });
 
 test.each([
@@ -55,17 +55,17 @@ test.each([
   '{',
   `{"msg":"${'x'.repeat(20_000)}"}`,
 ])('%.30s is text', (line) => {
-  expect(understand(line)).toEqual({ level: null, message: line, fields: [], format: 'text' });
+  expect(parseLogLine(line)).toEqual({ level: null, message: line, fields: [], format: 'text' });
 });
 
 test('each etcd line has a message and a level', () => {
-  const lines = stamped('etcd').map(({ text }) => understand(text));
+  const lines = loadStampedLines('etcd').map(({ text }) => parseLogLine(text));
   expect(lines.filter((line) => line.format !== 'json' || line.message === '' || line.level === null)).toEqual([]);
   expect(lines.flatMap((line) => line.fields.map(([name]) => name))).not.toContain('ts');
 });
 
 test('the time and level prefixes of PostgreSQL, Patroni and Redis are removed, and the origin is kept as fields', () => {
-  expect(understand('2026-11-23 21:00:00.123 UTC [33] app@paws ERROR:  division by zero')).toEqual({
+  expect(parseLogLine('2026-11-23 21:00:00.123 UTC [33] app@paws ERROR:  division by zero')).toEqual({
     level: 'error',
     message: 'division by zero',
     fields: [
@@ -74,16 +74,18 @@ test('the time and level prefixes of PostgreSQL, Patroni and Redis are removed, 
     ],
     format: 'text',
   });
-  expect(understand('2026-11-23 21:00:00.123 UTC [33] app@paws DETAIL:  Key (id)=(1) already exists.')).toMatchObject({
-    level: null,
-    message: 'DETAIL:  Key (id)=(1) already exists.',
-  });
-  expect(understand('2026-11-23 21:25:48 INFO: no action.')).toMatchObject({
+  expect(parseLogLine('2026-11-23 21:00:00.123 UTC [33] app@paws DETAIL:  Key (id)=(1) already exists.')).toMatchObject(
+    {
+      level: null,
+      message: 'DETAIL:  Key (id)=(1) already exists.',
+    },
+  );
+  expect(parseLogLine('2026-11-23 21:25:48 INFO: no action.')).toMatchObject({
     level: 'info',
     message: 'no action.',
     fields: [],
   });
-  expect(understand('7:M 23 Nov 2026 21:18:07.601 * Synchronization succeeded')).toMatchObject({
+  expect(parseLogLine('7:M 23 Nov 2026 21:18:07.601 * Synchronization succeeded')).toMatchObject({
     level: 'notice',
     message: 'Synchronization succeeded',
     fields: [['role', 'master']],
@@ -98,5 +100,5 @@ test.each([
   'redis: using 172.28.3.1:6379',
   '',
 ])('%j is left unchanged', (line) => {
-  expect(understand(line)).toMatchObject({ message: line, fields: [], format: 'text' });
+  expect(parseLogLine(line)).toMatchObject({ message: line, fields: [], format: 'text' });
 });

@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { exposition, type Family } from '../../source/metrics/exposition.ts';
+import { formatMetrics, type MetricFamily } from '../../source/metrics/exposition.ts';
 import { serveMetrics } from '../../source/metrics/server.ts';
-import { asText, named, type Scene } from '../alerts/story.ts';
+import { type Scene, sanitizedHostileName, withHostileName } from '../alerts/story.ts';
 import { engineLost, healthySnapshot, noLeader, stopped } from '../helpers/snapshots.ts';
 import { familiesAfter } from './families.ts';
 
 const seriesAfter = (...scenes: readonly Scene[]): string[] =>
-  exposition(familiesAfter(...scenes), 'prometheus').match(/(?<=^paws_top_).*/gm) ?? [];
+  formatMetrics(familiesAfter(...scenes), 'prometheus').match(/(?<=^paws_top_).*/gm) ?? [];
 const killed: Scene = [22, stopped('patroni2'), noLeader];
 
 test('metrics reflect a killed leader during and after the outage', () => {
@@ -42,7 +42,9 @@ test('an unknown value is omitted rather than reported as 0', () => {
 });
 
 test('names are sanitized and escaped in label values', () => {
-  expect(seriesAfter([1, named('redis3')])).toContain(`member_up{system="redis",member=${JSON.stringify(asText)}} 1`);
+  expect(seriesAfter([1, withHostileName('redis3')])).toContain(
+    `member_up{system="redis",member=${JSON.stringify(sanitizedHostileName)}} 1`,
+  );
 });
 
 test('100 members and 500 drills produce fewer than 2,000 series', () => {
@@ -57,7 +59,7 @@ test('the README documents every metric', () => {
 });
 
 test('the server responds in the requested format, and rejects an invalid or occupied listen address', async () => {
-  let families: readonly Family[] | null = null;
+  let families: readonly MetricFamily[] | null = null;
   const { url, close } = await serveMetrics('0', () => families);
   onTestFinished(close);
   expect([(await fetch(url)).status, (await fetch(`${url}x`)).status]).toEqual([503, 404]);

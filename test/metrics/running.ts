@@ -2,26 +2,29 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { onTestFinished } from 'vitest';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
-import { eventually, ours } from '../helpers/stack.ts';
+import { eventually, projectArgs } from '../helpers/stack.ts';
 
 /** Runs `paws-top metrics` on the stack for the duration of a test. Resolves when it has printed a verdict. */
 export async function runMetrics(args: readonly string[], env: Readonly<Record<string, string>>) {
-  const child = spawn(process.execPath, [cli, 'metrics', '--listen', '0', ...ours, ...args], {
+  const child = spawn(process.execPath, [cli, 'metrics', '--listen', '0', ...projectArgs, ...args], {
     env: plainEnvironment(env),
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  let said = '';
-  child.stderr.on('data', (chunk: Buffer) => (said += chunk));
+  let stderr = '';
+  child.stderr.on('data', (chunk: Buffer) => (stderr += chunk));
   const exit = once(child, 'exit');
   const end = async (signal: NodeJS.Signals): Promise<number | null> => {
     child.kill(signal);
     return (await exit)[0];
   };
   onTestFinished(async () => void (await end('SIGTERM')));
-  const url = await eventually(() => /metrics at (\S+).*: (ok|degraded|down|unknown)/s.exec(said)?.[1] ?? null, 30_000);
+  const url = await eventually(
+    () => /metrics at (\S+).*: (ok|degraded|down|unknown)/s.exec(stderr)?.[1] ?? null,
+    30_000,
+  );
   return {
     end,
-    said: (): string => said,
+    said: (): string => stderr,
     value: async (series: string): Promise<number> =>
       Number.parseFloat((await (await fetch(url)).text()).split(`\npaws_top_${series} `)[1] ?? ''),
   };

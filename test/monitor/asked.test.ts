@@ -1,31 +1,31 @@
 import { expect, test } from 'vitest';
-import type { Told } from '../../source/base/events.ts';
-import { askedOf } from '../../source/monitor/asked.ts';
+import type { EventInput } from '../../source/base/events.ts';
+import { requestTimesOf } from '../../source/monitor/asked.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
-const leader = (value: string | null): Told => ({
+const leader = (value: string | null): EventInput => ({
   ...{ at: now, source: 'patroni', subject: value, level: 'info', text: `${value ?? 'nobody'} leads` },
   fact: { topic: 'patroni.leader', value },
 });
 
 test('a Patroni response just after a key change may be stale, so it is logged only if later responses confirm it', () => {
   const log = createEventLog();
-  const seen = (ms: number, ...told: Told[]) => {
+  const poll = (ms: number, ...events: EventInput[]) => {
     const snapshot = healthySnapshot();
     const patroni = (snapshot.patroni ?? []).map((member) => ({
       ...member,
       reading: { ...member.reading, at: now + ms },
       postgres: { ...member.postgres, at: now + ms },
     }));
-    log.add(told, now + ms, askedOf({ ...snapshot, at: now + ms, patroni }));
+    log.add(events, now + ms, requestTimesOf({ ...snapshot, at: now + ms, patroni }));
   };
   log.add([leader('patroni2')], now);
-  seen(300, leader(null));
-  seen(600, leader('patroni2'));
-  seen(4_000);
+  poll(300, leader(null));
+  poll(600, leader('patroni2'));
+  poll(4_000);
   expect(log.events.map(({ text }) => text)).toEqual(['patroni2 leads']);
 
-  seen(5_000, leader(null));
+  poll(5_000, leader(null));
   expect(log.events.map(({ text }) => text)).toEqual(['patroni2 leads', 'nobody leads']);
 });

@@ -109,16 +109,16 @@ test.each([
 
 test('a network event gets the container name that the engine omits', async () => {
   const engine = fakeEngine([details('a')]);
-  const heard: string[] = [];
+  const names: string[] = [];
   watch = watchEngine({
     connect: engine.connect,
     now: Date.now,
     changed: () => {},
-    heard: ({ name }) => heard.push(name),
+    heard: ({ name }) => names.push(name),
   });
   await watch.first;
   engine.emit({ containerId: 'a', action: 'network-disconnect', name: '' });
-  await expect.poll(() => heard).toEqual(['paws-a-1']);
+  await expect.poll(() => names).toEqual(['paws-a-1']);
 });
 
 test('a lost engine is reported immediately, and changes are picked up after reconnecting', async () => {

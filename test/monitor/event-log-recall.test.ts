@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Told } from '../../source/base/events.ts';
+import type { EventInput } from '../../source/base/events.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 
-const told = (at: number, text: string, rest: Partial<Told> = {}): Told => ({
+const eventAt = (at: number, text: string, rest: Partial<EventInput> = {}): EventInput => ({
   at,
   source: 'docker',
   subject: text.split(' ')[0] ?? null,
@@ -15,8 +15,8 @@ const told = (at: number, text: string, rest: Partial<Told> = {}): Told => ({
 
 test('historical events precede observed ones, sorted by time and with negative IDs', () => {
   const log = createEventLog();
-  log.add([told(10_000, 'watching')], 10_000);
-  log.recall([told(9_000, 'redis2 started'), told(8_000, 'redis2 killed')], 11_000);
+  log.add([eventAt(10_000, 'watching')], 10_000);
+  log.recall([eventAt(9_000, 'redis2 started'), eventAt(8_000, 'redis2 killed')], 11_000);
   expect(log.events.map(({ id, at, seenAt, text }) => [id, at, seenAt, text])).toEqual([
     [-2, 8_000, 11_000, 'redis2 killed'],
     [-1, 9_000, 11_000, 'redis2 started'],
@@ -26,26 +26,29 @@ test('historical events precede observed ones, sorted by time and with negative 
 
 test('historical incidents come first and refer to the IDs of the historical events', () => {
   const log = createEventLog();
-  log.add([told(10_000, 'watching')], 10_000);
+  log.add([eventAt(10_000, 'watching')], 10_000);
   const [incident] = incidentsOf([
     eventOf({ at: 8_000, source: 'paws-top', fact: { topic: 'verdict.redis', value: 'down' } }),
   ]);
   if (incident === undefined) return expect.fail('a verdict opens an incident');
-  log.recall([told(8_000, 'redis2 killed')], 11_000, (events) => events.map(({ id }) => ({ ...incident, id })));
+  log.recall([eventAt(8_000, 'redis2 killed')], 11_000, (events) => events.map(({ id }) => ({ ...incident, id })));
   expect(log.incidents.map(({ id }) => id)).toEqual([-1]);
 });
 
 test('a historical event that duplicates an observed one by text or by fact is dropped', () => {
   const log = createEventLog();
   const leads = { source: 'patroni', fact: { topic: 'patroni.leader', value: 'patroni2' } } as const;
-  log.add([told(10_000, 'watching'), told(10_100, 'redis2 paused'), told(12_000, 'patroni2 leads', leads)], 10_100);
+  log.add(
+    [eventAt(10_000, 'watching'), eventAt(10_100, 'redis2 paused'), eventAt(12_000, 'patroni2 leads', leads)],
+    10_100,
+  );
   log.recall(
     [
-      told(5_000, 'redis2 paused'),
-      told(10_099, 'redis2 paused'),
-      told(10_099, 'redis3 paused'),
-      told(9_000, 'patroni2 leads · TL 6→7', leads),
-      told(9_500, 'patroni3 leads · TL 5→6', { ...leads, fact: { topic: 'patroni.leader', value: 'patroni3' } }),
+      eventAt(5_000, 'redis2 paused'),
+      eventAt(10_099, 'redis2 paused'),
+      eventAt(10_099, 'redis3 paused'),
+      eventAt(9_000, 'patroni2 leads · TL 6→7', leads),
+      eventAt(9_500, 'patroni3 leads · TL 5→6', { ...leads, fact: { topic: 'patroni.leader', value: 'patroni3' } }),
     ],
     12_000,
   );
@@ -62,20 +65,20 @@ test('a historical event that duplicates an observed one by text or by fact is d
 test('a historical fact does not suppress a later live event with the same fact', () => {
   const log = createEventLog();
   const fact = { topic: 'redis.master', value: 'redis2' };
-  log.recall([told(1, 'redis2 is master', { fact })], 5);
-  log.add([told(100_000, 'redis2 is master', { fact })], 100_000);
+  log.recall([eventAt(1, 'redis2 is master', { fact })], 5);
+  log.add([eventAt(100_000, 'redis2 is master', { fact })], 100_000);
   expect(log.events).toHaveLength(2);
 });
 
 test('historical events are evicted first when the log is full', () => {
   const log = createEventLog(3);
-  log.add([told(10, 'a'), told(11, 'b')], 11);
-  log.recall([told(1, 'old'), told(2, 'newer')], 11);
+  log.add([eventAt(10, 'a'), eventAt(11, 'b')], 11);
+  log.recall([eventAt(1, 'old'), eventAt(2, 'newer')], 11);
   expect(log.events.map(({ text }) => text)).toEqual(['newer', 'a', 'b']);
-  log.add([told(12, 'c')], 12);
+  log.add([eventAt(12, 'c')], 12);
   expect(log.events.map(({ text }) => text)).toEqual(['a', 'b', 'c']);
   const full = createEventLog(1);
-  full.add([told(10, 'a')], 10);
-  full.recall([told(1, 'old')], 11);
+  full.add([eventAt(10, 'a')], 10);
+  full.recall([eventAt(1, 'old')], 11);
   expect(full.events.map(({ text }) => text)).toEqual(['a']);
 });

@@ -2,13 +2,13 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { figureKinds, figures, readFigures } from '../../source/monitor/figures.ts';
+import { forEachMetricRow, metricKinds, trackedMetrics } from '../../source/monitor/figures.ts';
 import { createHistory } from '../../source/monitor/history.ts';
 import { bucketMs } from '../../source/monitor/history-view.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { having, healthySnapshot, silent } from '../helpers/snapshots.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 const healthy = report(healthySnapshot());
 const first = healthy.containers[0];
@@ -109,7 +109,7 @@ test('a system suspend of any length is a gap and is processed quickly', () => {
     const awake = 3 * minute + 7 * second + slept;
     const started = performance.now();
     for (let at = awake; at <= awake + 2 * minute; at += second) history.record(withCpu(5), at);
-    within(performance.now() - started, 200);
+    expectWithinMs(performance.now() - started, 200);
     const { points, to } = history.graph(key, '24h');
     expect(points.at(-1)).toBe(5);
     expect(to).toBe(Math.floor((awake + 2 * minute) / minute) * minute);
@@ -147,14 +147,15 @@ test('the history as of a past time has no later data, and falls back to coarser
 });
 
 test('every metric of a report is recorded if its reading is current', () => {
-  const keys = figureKinds.flatMap((kind) => figures[kind].map((figure) => figure.key));
+  const keys = metricKinds.flatMap((kind) => trackedMetrics[kind].map((metric) => metric.key));
   expect(new Set(keys).size).toBe(keys.length);
   const history = createHistory();
   const stack = report(having(healthySnapshot(), silent('etcd3', 9_000)));
   for (let at = 0; at <= 5_000; at += second) history.record(stack, at);
   const shown: Record<string, unknown> = {};
-  readFigures(stack, (kind, owner) => {
-    for (const figure of figures[kind]) shown[`${figure.key}:${owner}`] = history.series(`${figure.key}:${owner}`)[0];
+  forEachMetricRow(stack, (kind, owner) => {
+    for (const metric of trackedMetrics[kind])
+      shown[`${metric.key}:${owner}`] = history.series(`${metric.key}:${owner}`)[0];
   });
   expect(shown).toMatchObject({ 'tps:patroni2': 41.5, 'ops:redis1': 120, 'clients:redis2': 4, 'etcd-lag:etcd1': 0 });
   expect(shown['etcd-latency:etcd1']).toBeGreaterThan(0);
@@ -206,9 +207,10 @@ test('for any poll timing, each tier holds the mean of the values read in each s
         at += ms;
         history.record(withCpu(value), at);
         const now = Math.floor(at / second);
-        const stands = before >= 0 && now - before - 1 <= 2 ? before + 1 : now;
+        const firstCovered = before >= 0 && now - before - 1 <= 2 ? before + 1 : now;
         if (value !== null) {
-          if (before !== now) for (let between = stands; between < now; between += 1) seconds.set(between, [value]);
+          if (before !== now)
+            for (let between = firstCovered; between < now; between += 1) seconds.set(between, [value]);
           seconds.set(now, [...(seconds.get(now) ?? []), value]);
         }
         before = now;
@@ -221,11 +223,11 @@ test('for any poll timing, each tier holds the mean of the values read in each s
         ['2h', 720, byTen],
         ['24h', 1_440, byMinute],
       ] as const;
-      for (const [span, most, expected] of spans) {
+      for (const [span, maxPoints, expected] of spans) {
         const { points, to, stepMs } = history.graph(key, span);
         const end = to / stepMs;
-        expect(points.length).toBeLessThanOrEqual(most);
-        const all = Array.from({ length: most }, (_, index) => expected(end - most + index));
+        expect(points.length).toBeLessThanOrEqual(maxPoints);
+        const all = Array.from({ length: maxPoints }, (_, index) => expected(end - maxPoints + index));
         const first = all.findIndex((point) => point !== null);
         const wanted = first < 0 ? [] : all.slice(first);
         expect(points.map((point) => point === null)).toEqual(wanted.map((point) => point === null));

@@ -1,14 +1,14 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { Access, Discovered } from '../../source/engine/types.ts';
-import type { OpenProbe } from '../../source/monitor/members/members.ts';
+import type { OpenMemberProbe } from '../../source/monitor/members/members.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { details, type FakeEngine, fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const names = ['redis1', 'redis2', 'redis3'];
-const claims = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
+const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, member.reading.value]));
 
 /** Creates a monitor of Redis members only, each queried through `ask`. */
 function watch(
@@ -38,7 +38,7 @@ function watch(
     openProbe: (async (_system: string, access: Access) => ({
       ask: () => ask(access.member.name),
       close: () => {},
-    })) as unknown as OpenProbe,
+    })) as unknown as OpenMemberProbe,
     intervalMs,
     deadlineMs: 200,
     now: Date.now,
@@ -48,7 +48,7 @@ function watch(
 let monitor: Monitor;
 afterEach(() => monitor.stop());
 
-const answer = async (name: string): Promise<unknown> => claims.get(name);
+const answer = async (name: string): Promise<unknown> => statuses.get(name);
 const redis = () => monitor.store.get()?.report.redis?.members ?? [];
 const reading = (name: string) => redis().find((member) => member.name === name)?.reading;
 
@@ -62,17 +62,17 @@ test('a hung member becomes stale, then failed, without delaying the other membe
   monitor = watch(engine, ask, { intervalMs: 1_000 });
   monitor.start();
   await expect.poll(() => names.map(reading)).toEqual(['ok', 'ok', 'ok']);
-  const seen: (string | undefined)[] = [];
+  const readings: (string | undefined)[] = [];
   let oldest = 0;
   monitor.store.subscribe(() => {
-    seen.push(reading('redis2'));
+    readings.push(reading('redis2'));
     for (const row of redis())
       if (row.name !== 'redis2') oldest = Math.max(oldest, row.ageMs ?? Number.POSITIVE_INFINITY);
   });
   hung = true;
   await expect.poll(() => reading('redis2')).toBe('failed');
-  expect(seen.indexOf('stale')).toBeGreaterThanOrEqual(0);
-  expect(seen.indexOf('stale')).toBeLessThan(seen.indexOf('failed'));
+  expect(readings.indexOf('stale')).toBeGreaterThanOrEqual(0);
+  expect(readings.indexOf('stale')).toBeLessThan(readings.indexOf('failed'));
   expect(oldest).toBeLessThan(2_000);
 });
 
@@ -106,10 +106,10 @@ test('a discovery that starts before an exit and finishes after it does not revi
   [begun, over] = [Promise.withResolvers(), later.promise];
   end.resolve();
   await begun.promise; // the next discovery, which would correct the state
-  const seen: (string | undefined)[] = [];
-  monitor.store.subscribe(() => seen.push(reading('redis3')));
-  await expect.poll(() => seen.length).toBeGreaterThan(2);
-  expect(new Set(seen)).toEqual(new Set(['absent']));
+  const readings: (string | undefined)[] = [];
+  monitor.store.subscribe(() => readings.push(reading('redis3')));
+  await expect.poll(() => readings.length).toBeGreaterThan(2);
+  expect(new Set(readings)).toEqual(new Set(['absent']));
   later.resolve();
 });
 
@@ -156,12 +156,12 @@ test('nothing is published after stop', async () => {
 });
 
 test('later discoveries stay on the stack that was found first', async () => {
-  const asked: (string | null)[] = [];
+  const requestedStacks: (string | null)[] = [];
   const engine = fakeEngine(names.map((name) => details(name)));
-  monitor = watch(engine, answer, { surveyed: (stack) => asked.push(stack) });
+  monitor = watch(engine, answer, { surveyed: (stack) => requestedStacks.push(stack) });
   await monitor.refresh();
   engine.emit({ containerId: 'redis1', action: 'rename' });
-  await expect.poll(() => asked).toEqual([null, 'paws']);
+  await expect.poll(() => requestedStacks).toEqual([null, 'paws']);
 });
 
 test("container events use the engine's timestamp, converted to the local clock", async () => {
@@ -179,7 +179,7 @@ test("container events use the engine's timestamp, converted to the local clock"
   });
 });
 
-const toldOf = (service: string) =>
+const eventsOf = (service: string) =>
   monitor.store
     .get()
     ?.events.filter(({ source, subject }) => source === 'docker' && subject === service)
@@ -196,12 +196,12 @@ test('two quick exits are logged as two events, and later inspection duplicates 
   engine.emit({ containerId: 'redis3', action: 'start', at: at + 1 });
   engine.emit({ containerId: 'redis3', action: 'die', at: at + 2, attributes: kill });
   const all = [`${at} redis3 killed (exit 137)`, `${at + 1} redis3 started`, `${at + 2} redis3 killed (exit 137)`];
-  await expect.poll(() => toldOf('redis3')).toEqual(all);
+  await expect.poll(() => eventsOf('redis3')).toEqual(all);
   engine.put(details('redis3'));
   engine.emit({ containerId: 'redis3', action: 'start', at: at + 300 });
   // Wait longer than the period in which an inspect result is assumed to predate the last event.
   await expect.poll(() => Date.now() - at).toBeGreaterThan(2_500);
-  expect(toldOf('redis3')).toEqual([...all, `${at + 300} redis3 started`]);
+  expect(eventsOf('redis3')).toEqual([...all, `${at + 300} redis3 started`]);
 });
 
 test('a change during an engine outage is logged once after reconnecting', async () => {
@@ -212,9 +212,9 @@ test('a change during an engine outage is logged once after reconnecting', async
   engine.lose();
   engine.put(details('redis3', 'exited'));
   engine.restore();
-  await expect.poll(() => toldOf('redis3')).toHaveLength(1);
+  await expect.poll(() => eventsOf('redis3')).toHaveLength(1);
   engine.put(details('redis3'));
   engine.emit({ containerId: 'redis3', action: 'start', at: Date.now() });
-  await expect.poll(() => toldOf('redis3')).toHaveLength(2);
-  expect(toldOf('redis3')?.[0]).toMatch(/redis3 killed \(exit 137\)$/);
+  await expect.poll(() => eventsOf('redis3')).toHaveLength(2);
+  expect(eventsOf('redis3')?.[0]).toMatch(/redis3 killed \(exit 137\)$/);
 });

@@ -4,11 +4,11 @@ import { createPoller } from '../../source/monitor/members/poller.ts';
 
 test('a poll requested while one is in flight is dropped, not queued', async () => {
   const answer = Promise.withResolvers<string>();
-  let asked = 0;
+  let requests = 0;
   const poller = createPoller(
     async () => ({
       ask: () => {
-        asked += 1;
+        requests += 1;
         return answer.promise;
       },
       close: () => {},
@@ -19,7 +19,7 @@ test('a poll requested while one is in flight is dropped, not queued', async () 
   await expect(poller.poll()).resolves.toBe(false);
   answer.resolve('yes');
   await expect(first).resolves.toBe(true);
-  expect(asked).toBe(1);
+  expect(requests).toBe(1);
 });
 
 test('a failure keeps the last successful response and records the error', async () => {

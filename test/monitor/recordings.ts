@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { createHistory } from '../../source/monitor/history.ts';
-import { type Recorder, type RecorderOptions, startRecorder } from '../../source/monitor/recording/recorder.ts';
+import { type RecorderOptions, type SessionRecorder, startRecorder } from '../../source/monitor/recording/recorder.ts';
 import { type OpenedRecording, openRecording } from '../../source/monitor/recording/recording.ts';
 import { createStore } from '../../source/monitor/store.ts';
 import { report } from '../../source/stack/assess.ts';
@@ -12,14 +12,14 @@ import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 /** Returns a path in a temporary directory that is removed after the test. */
-export function newPath(name = 'recording'): string {
+export function tempRecordingPath(name = 'recording'): string {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-recording-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   return join(folder, name);
 }
 
 /** Returns a snapshot of the healthy stack `ms` later, with changed metrics. */
-export function seenAt(ms: number, change: Partial<Snapshot> = {}): Snapshot {
+export function healthySnapshotAfter(ms: number, change: Partial<Snapshot> = {}): Snapshot {
   const healthy = healthySnapshot();
   const containers = healthy.containers.map((row, index) => ({
     ...row,
@@ -47,7 +47,7 @@ export function recorderAt(path: string, options: Partial<RecorderOptions> = {})
   const store = createStore();
   const history = createHistory();
   let events: readonly StackEvent[] = [];
-  const recorder: Recorder = startRecorder({
+  const recorder: SessionRecorder = startRecorder({
     ...{ path, store, now: () => now, version: '0.0.0', onEnd: (error) => expectNoEnd(error) },
     ...options,
   });
@@ -68,7 +68,7 @@ function expectNoEnd(error: Error): never {
 }
 
 /** Opens a recording and closes it when the test ends. */
-export function opened(path: string): OpenedRecording {
+export function openTestRecording(path: string): OpenedRecording {
   const recording = openRecording(path);
   onTestFinished(() => recording.close());
   return recording;

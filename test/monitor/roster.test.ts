@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Discovered } from '../../source/engine/types.ts';
-import { remember } from '../../source/monitor/roster.ts';
+import { mergeDiscovery } from '../../source/monitor/roster.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { accessTo } from '../systems/fake-server.ts';
 
@@ -23,22 +23,22 @@ const aliases = ({ access }: Discovered) =>
 
 test('a member keeps its last address until another member takes it, even if its container is gone', () => {
   const first = found({ redis1: ['redis1', 'c0ffee', '10.0.0.1'], redis2: ['redis2', '10.0.0.2'] });
-  const stopped = remember(first, found({ redis1: ['redis1'], redis2: ['redis2', '10.0.0.2'] }));
+  const stopped = mergeDiscovery(first, found({ redis1: ['redis1'], redis2: ['redis2', '10.0.0.2'] }));
   expect(aliases(stopped)).toEqual({ redis1: ['redis1', '10.0.0.1'], redis2: ['redis2', '10.0.0.2'] });
   expect(stopped.topology.members).toEqual(stopped.access.map(({ member }) => member));
-  const gone = remember(stopped, found({ redis2: ['redis2', '10.0.0.2'] }));
+  const gone = mergeDiscovery(stopped, found({ redis2: ['redis2', '10.0.0.2'] }));
   expect(aliases(gone)).toEqual(aliases(stopped));
-  const taken = remember(gone, found({ redis2: ['redis2', '10.0.0.1'] }));
+  const taken = mergeDiscovery(gone, found({ redis2: ['redis2', '10.0.0.1'] }));
   expect(aliases(taken)).toEqual({ redis1: ['redis1'], redis2: ['redis2', '10.0.0.1', '10.0.0.2'] });
 });
 
 test('a member whose container is gone stays in its cluster', () => {
   const first = found({ redis1: ['redis1'] });
-  const [way] = first.access;
-  if (way === undefined) throw new Error('nobody was found');
-  const member = { ...way.member, cluster: 'users', keptBy: ['etcd2'] };
-  const before = { access: [{ ...way, member }], topology: { ...first.topology, members: [member] } };
+  const [firstAccess] = first.access;
+  if (firstAccess === undefined) throw new Error('nobody was found');
+  const member = { ...firstAccess.member, cluster: 'users', keptBy: ['etcd2'] };
+  const before = { access: [{ ...firstAccess, member }], topology: { ...first.topology, members: [member] } };
   const missing = first.topology.containers.map((container) => ({ ...container, id: '', state: 'missing' as const }));
-  const now = remember(before, { ...first, topology: { ...first.topology, containers: missing } });
+  const now = mergeDiscovery(before, { ...first, topology: { ...first.topology, containers: missing } });
   expect(now.topology.members).toEqual([member]);
 });

@@ -1,6 +1,6 @@
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { Engine } from '../../source/engine/types.ts';
-import { createStranded } from '../../source/monitor/stranded.ts';
+import { createStrandedClientTracker } from '../../source/monitor/stranded.ts';
 import { report } from '../../source/stack/assess.ts';
 import { details } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -26,7 +26,7 @@ function watchBackend() {
     member: { ...member, system: 'patroni' as const },
   }));
   let peers: readonly string[] = [];
-  const look = () => ({
+  const currentState = () => ({
     engine: { local: true, peers: async () => peers } as unknown as Engine,
     details: [{ ...backend, pid: 7, container: { ...backend.container, id } }],
     view: { state: 'connected' },
@@ -34,8 +34,9 @@ function watchBackend() {
     discovered: { access, topology: { members: [] } },
   });
   const lines: string[] = [];
-  const stranded = createStranded(look as unknown as Parameters<typeof createStranded>[0], ({ text }) =>
-    lines.push(text),
+  const stranded = createStrandedClientTracker(
+    currentState as unknown as Parameters<typeof createStrandedClientTracker>[0],
+    ({ text }) => lines.push(text),
   );
   onTestFinished(stranded.stop);
   const before = report(snapshot);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { EngineEvent } from '../../source/engine/types.ts';
-import { told } from '../../source/monitor/told.ts';
+import { applyContainerEvent } from '../../source/monitor/told.ts';
 import { details } from '../helpers/fake-engine.ts';
 
 const event = (action: string, attributes: Record<string, string> = {}): EngineEvent => ({
@@ -14,22 +14,22 @@ const event = (action: string, attributes: Record<string, string> = {}): EngineE
 const running = { ...details('a'), pid: 7 };
 
 test('a die event sets the exit code and clears the process ID', () => {
-  expect(told(running, event('die', { exitCode: '137' }))).toMatchObject({
+  expect(applyContainerEvent(running, event('die', { exitCode: '137' }))).toMatchObject({
     pid: null,
     container: { state: 'exited', exitCode: 137, startedAt: null },
   });
-  expect(told(running, event('die'))?.container.exitCode).toBeNull();
+  expect(applyContainerEvent(running, event('die'))?.container.exitCode).toBeNull();
 });
 
 test('pause and unpause events update the container state', () => {
-  const paused = told(running, event('pause'));
+  const paused = applyContainerEvent(running, event('pause'));
   expect(paused?.container.state).toBe('paused');
-  expect(told(paused ?? running, event('unpause'))?.container.state).toBe('running');
+  expect(applyContainerEvent(paused ?? running, event('unpause'))?.container.state).toBe('running');
 });
 
 test.each(['kill', 'start', 'health_status: healthy', 'rename'])(
   'a %s event carries too little information, so the container must be inspected',
   (action) => {
-    expect(told(running, event(action))).toBeNull();
+    expect(applyContainerEvent(running, event(action))).toBeNull();
   },
 );

@@ -2,8 +2,8 @@ import { describe, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { createHistory } from '../../source/monitor/history.ts';
 import { createStore } from '../../source/monitor/store.ts';
-import { createTravel } from '../../source/monitor/travel.ts';
-import type { View } from '../../source/monitor/types.ts';
+import { createTimeTravel } from '../../source/monitor/travel.ts';
+import type { StackView } from '../../source/monitor/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Incident } from '../../source/stack/incidents.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
@@ -37,10 +37,10 @@ function travelling(
 ) {
   const store = createStore();
   const publish = (snapshot: Snapshot): void => {
-    const view: View = { snapshot, report: report(snapshot), events, incidents, history: createHistory() };
+    const view: StackView = { snapshot, report: report(snapshot), events, incidents, history: createHistory() };
     store.publish(view);
   };
-  const travel = createTravel({ store, past: pastOf(snapshots) });
+  const travel = createTimeTravel({ store, past: pastOf(snapshots) });
   let told = 0;
   const unsubscribe = travel.store.subscribe(() => {
     told += 1;

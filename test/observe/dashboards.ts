@@ -1,23 +1,23 @@
 /** The source of compose/grafana/dashboards; `npm run unit -- test/observe -u` writes them. */
 import type { Dashboard, Panel } from '@grafana/schema';
-import { dashboard, graph, stat, states, type Words } from './panels.ts';
+import { dashboard, graph, stat, states, type ValueLabels } from './panels.ts';
 
-const verdicts: Words = [
+const verdicts: ValueLabels = [
   ['ok', 'green'],
   ['unknown', 'gray'],
   ['degraded', 'orange'],
   ['down', 'red'],
 ];
-const yes: Words = [
+const yes: ValueLabels = [
   ['no', 'red'],
   ['yes', 'green'],
 ];
-const roles: Words = [
+const roles: ValueLabels = [
   ['silent', 'red'],
   ['follows', 'blue'],
   ['leads', 'green'],
 ];
-const spare: Words = [['none', 'orange']];
+const spare: ValueLabels = [['none', 'orange']];
 
 const rate = (counter: string): string => `rate(${counter}[$__rate_interval])`;
 const inRange = (counter: string): string => `increase(${counter}[$__range])`;
@@ -25,7 +25,7 @@ const byMember = (expr: string) => ({ '{{member}}': expr });
 const bySystem = (expr: string) => ({ '{{system}} {{cluster}}': expr });
 
 /** The rows at the top of every system's dashboard. */
-function head(system: string): readonly (readonly Panel[])[] {
+function commonRows(system: string): readonly (readonly Panel[])[] {
   const own = (name: string): string => `paws_top_${name}{system="${system}"}`;
   return [
     [
@@ -79,7 +79,7 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
     ],
   ]),
   patroni: dashboard('Patroni', [
-    ...head('patroni'),
+    ...commonRows('patroni'),
     [
       graph('Commits', byMember('sum by (member) (rate(pg_stat_database_xact_commit[1m]))'), 'ops'),
       graph('Connections', byMember('sum by (member) (pg_stat_database_numbackends)')),
@@ -99,7 +99,7 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
     ],
   ]),
   redis: dashboard('Redis', [
-    ...head('redis'),
+    ...commonRows('redis'),
     [
       graph('Commands', byMember(rate('redis_commands_processed_total{job="redis"}')), 'ops'),
       graph('Clients', byMember('redis_connected_clients{job="redis"}')),
@@ -111,7 +111,7 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
     ],
   ]),
   etcd: dashboard('etcd', [
-    ...head('etcd'),
+    ...commonRows('etcd'),
     [
       graph('Proposals committed', byMember(rate('etcd_server_proposals_committed_total')), 'ops'),
       graph('Entries behind', byMember('paws_top_member_lag_entries')),

@@ -1,22 +1,24 @@
 import { expect, test, vi } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { ownStack } from '../helpers/own-stack.ts';
-import { broken, ours } from '../helpers/stack.ts';
-import { queries, query, withoutData } from './prometheus.ts';
+import { injectFaultForTest, projectArgs } from '../helpers/stack.ts';
+import { queries, queriesWithoutData, query } from './prometheus.ts';
 
 vi.hoisted(() => vi.stubEnv('PAWS_PROJECT', `${process.env.PAWS_PROJECT ?? 'paws'}-observed`));
 vi.setConfig({ testTimeout: 300_000 });
 ownStack('10.222', 22_200, ['proxy', '--observe']);
 
-const patiently = { timeout: 90_000, interval: 2_000 };
+const longPoll = { timeout: 90_000, interval: 2_000 };
 const alerts = async (expr: string): Promise<string[]> =>
   (await query(expr)).map(({ metric: { alertname, system = '' } }) => `${alertname} ${system}`.trim()).sort();
 
 test('killing the leader fires exactly the expected alerts, and every panel and rule query then has data', async () => {
-  await expect.poll(() => withoutData(['min(up) == 1', 'absent(ALERTS)']), patiently).toEqual([]);
+  await expect.poll(() => queriesWithoutData(['min(up) == 1', 'absent(ALERTS)']), longPoll).toEqual([]);
   const from = Date.now();
-  const { stdout } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', ...ours], { timeoutMs: 200_000 });
-  await expect.poll(() => alerts('ALERTS'), patiently).toEqual([]);
+  const { stdout } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--json', ...projectArgs], {
+    timeoutMs: 200_000,
+  });
+  await expect.poll(() => alerts('ALERTS'), longPoll).toEqual([]);
   expect(await alerts(`ALERTS{alertstate="firing"}[${Date.now() - from}ms]`)).toEqual([
     'ApplicationFailing',
     'CannotLoseOneMore patroni',
@@ -27,12 +29,12 @@ test('killing the leader fires exactly the expected alerts, and every panel and 
     `paws_top_drill_last_outage_seconds{system="patroni"} == ${outageMs / 1_000}`,
     'paws_top_incidents_total{system="patroni",cause="drill"} >= 1',
   ];
-  await expect.poll(() => withoutData([...queries, ...drilled]), patiently).toEqual([]);
+  await expect.poll(() => queriesWithoutData([...queries, ...drilled]), longPoll).toEqual([]);
   process.stdout.write(`${queries.length} queries have data\n`);
 });
 
 test('killing two of three etcd members fires the NoQuorum alert', async () => {
-  await broken('kill', 'etcd1');
-  await broken('kill', 'etcd2');
-  await expect.poll(() => alerts('ALERTS{alertstate="firing"}'), patiently).toContain('NoQuorum');
+  await injectFaultForTest('kill', 'etcd1');
+  await injectFaultForTest('kill', 'etcd2');
+  await expect.poll(() => alerts('ALERTS{alertstate="firing"}'), longPoll).toContain('NoQuorum');
 });

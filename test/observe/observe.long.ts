@@ -2,79 +2,90 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { ownerOf } from '../../source/drills/journal/owner.ts';
-import { exposition } from '../../source/metrics/exposition.ts';
-import { named } from '../alerts/story.ts';
+import { formatMetrics } from '../../source/metrics/exposition.ts';
+import { withHostileName } from '../alerts/story.ts';
 import { runCli } from '../helpers/cli.ts';
 import { openTerminal } from '../helpers/pty.ts';
-import { broken, docker, eventually, healthy, ours, project, status } from '../helpers/stack.ts';
+import {
+  docker,
+  eventually,
+  injectFaultForTest,
+  project,
+  projectArgs,
+  status,
+  waitUntilHealthy,
+} from '../helpers/stack.ts';
 import { familiesAfter } from '../metrics/families.ts';
-import { queries, withoutData } from './prometheus.ts';
+import { queries, queriesWithoutData } from './prometheus.ts';
 
 process.env.PAWS_PROMETHEUS_PORT ??= '22290';
-let said = '';
+let upOutput = '';
 
 async function upObserved(): Promise<void> {
   // No registry listens at this address, so pulling the Grafana image fails.
   const env = { PAWS_GRAFANA_IMAGE: `127.0.0.1:${process.env.PAWS_PROMETHEUS_PORT}/grafana` };
-  const { code, stderr } = await runCli(['up', 'full', '--observe', '--install', ...ours], { env, timeoutMs: 590_000 });
+  const { code, stderr } = await runCli(['up', 'full', '--observe', '--install', ...projectArgs], {
+    env,
+    timeoutMs: 590_000,
+  });
   expect(code, stderr).toBe(0);
-  said = stderr;
+  upOutput = stderr;
 }
 beforeAll(upObserved);
-afterAll(() => runCli(['down', ...ours]));
+afterAll(() => runCli(['down', ...projectArgs]));
 
 test('the stack is unchanged, and the output reports memory use and that Grafana is unavailable', async () => {
-  await healthy();
+  await waitUntilHealthy();
   const { profile, containers } = (await status()).report;
   expect([profile, containers.length]).toEqual(['full', 13]);
-  expect(said).toMatch(/cannot be pulled.*without Grafana.*observe is up: 4 containers with \d\d+ MB/s);
+  expect(upOutput).toMatch(/cannot be pulled.*without Grafana.*observe is up: 4 containers with \d\d+ MB/s);
 });
 
 test('promtool finds no problems in the configuration, rules and metrics', async () => {
   const watcher = `http://${process.env.PAWS_SUBNET_PREFIX ?? '172.28'}.0.1:9465/metrics`;
   const served = await eventually(() => fetch(watcher).then((answer) => (answer.ok ? answer.text() : null)), 30_000);
-  for (const [words, input] of [
+  for (const [args, input] of [
     ['check config prometheus.yml', ''],
     ['check rules --lint-fatal rules.yml', ''],
     ['test rules /dev/stdin', readFileSync(new URL('rules.test.yml', import.meta.url), 'utf8')],
     ['check metrics', served],
-    ['check metrics', exposition(familiesAfter([1, named('redis3')]), 'prometheus')],
+    ['check metrics', formatMetrics(familiesAfter([1, withHostileName('redis3')]), 'prometheus')],
   ]) {
-    const argv = ['exec', '-i', `${project}-observe-prometheus-1`, 'sh', '-c', `cat | promtool ${words}`];
+    const argv = ['exec', '-i', `${project}-observe-prometheus-1`, 'sh', '-c', `cat | promtool ${args}`];
     const { status, stdout, stderr } = spawnSync('docker', argv, { input, encoding: 'utf8' });
-    expect(status, `${words}: ${stdout}${stderr}`).toBe(0);
+    expect(status, `${args}: ${stdout}${stderr}`).toBe(0);
   }
 });
 
 test('every query has data, except the proxy and drill queries, which observe.apart.ts covers', async () => {
   const own = queries.filter((expr) => !/haproxy|pgbouncer|drill_last/.test(expr));
-  await expect.poll(() => withoutData(own), { timeout: 90_000, interval: 2_000 }).toEqual([]);
+  await expect.poll(() => queriesWithoutData(own), { timeout: 90_000, interval: 2_000 }).toEqual([]);
 });
 
 test('a verdict reason on the screen links to its graph', async () => {
-  const screen = openTerminal({ args: ours });
+  const screen = openTerminal({ args: projectArgs });
   onTestFinished(screen.close);
   await screen.waitFor(/watching/, 30_000);
-  await broken('kill', 'sentinel3');
+  await injectFaultForTest('kill', 'sentinel3');
   const link = await eventually(
     () => /\x1b\]8;;(http[^\x07]+)\x07 ?sentinel3/.exec(screen.sent())?.[1] ?? null,
     30_000,
   );
   expect((await fetch(link)).status).toBe(200);
-  expect(await withoutData([new URL(link).searchParams.get('g0.expr') ?? ''])).toEqual([]);
+  expect(await queriesWithoutData([new URL(link).searchParams.get('g0.expr') ?? ''])).toEqual([]);
 });
 
 test('down removes the observe containers and stops the metrics process', async () => {
-  const pid = Number(/as process (\d+)/.exec(said)?.[1]);
+  const pid = Number(/as process (\d+)/.exec(upOutput)?.[1]);
   expect(await ownerOf(pid)).not.toBeNull();
-  expect(await runCli(['down', ...ours], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
+  expect(await runCli(['down', ...projectArgs], { timeoutMs: 110_000 })).toMatchObject({ code: 0 });
   expect(await docker.listContainers({ all: true, filters: { name: [`${project}-observe-`] } })).toEqual([]);
   expect(await ownerOf(pid)).toBeNull();
 });
 
 test('the Take down action in the UI also stops the observe stack, so that the network is removed', async () => {
   await upObserved();
-  const screen = openTerminal({ args: ours });
+  const screen = openTerminal({ args: projectArgs });
   onTestFinished(screen.close);
   await screen.waitFor(/watching/, 30_000);
   screen.press(':');

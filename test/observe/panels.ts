@@ -7,7 +7,7 @@ import type { Options as GraphOptions } from '@grafana/schema/dist/esm/raw/compo
 /** PromQL expressions by legend format. */
 type Queries = Readonly<Record<string, string>>;
 /** The text and colour for the values 0, 1, and so on. */
-export type Words = readonly (readonly [text: string, color: string])[];
+export type ValueLabels = readonly (readonly [text: string, color: string])[];
 
 const datasource: grafana.DataSourceRef = { type: 'prometheus', uid: '$datasource' };
 const legend: grafana.VizLegendOptions = {
@@ -39,22 +39,22 @@ const panel = (
   options: { ...options },
 });
 
-const worded = (words: Words): grafana.FieldConfig => ({
+const withValueLabels = (labels: ValueLabels): grafana.FieldConfig => ({
   color,
   mappings: [
     {
       type: grafana.MappingType.ValueToText,
-      options: Object.fromEntries(words.map(([text, color], index) => [index, { text, color, index }])),
+      options: Object.fromEntries(labels.map(([text, color], index) => [index, { text, color, index }])),
     },
   ],
 });
 
-export const stat = (title: string, queries: Queries, as: Words | string = 'none'): grafana.Panel =>
+export const stat = (title: string, queries: Queries, as: ValueLabels | string = 'none'): grafana.Panel =>
   panel(
     'stat',
     title,
     queries,
-    typeof as === 'string' ? { color, unit: as === 'name' ? 'none' : as, decimals: 0 } : worded(as),
+    typeof as === 'string' ? { color, unit: as === 'name' ? 'none' : as, decimals: 0 } : withValueLabels(as),
     {
       reduceOptions: { calcs: ['lastNotNull'] },
       graphMode: grafana.BigValueGraphMode.None,
@@ -62,8 +62,8 @@ export const stat = (title: string, queries: Queries, as: Words | string = 'none
     } satisfies Partial<StatOptions>,
   );
 
-export const states = (title: string, queries: Queries, words: Words): grafana.Panel =>
-  panel('state-timeline', title, queries, worded(words), {
+export const states = (title: string, queries: Queries, labels: ValueLabels): grafana.Panel =>
+  panel('state-timeline', title, queries, withValueLabels(labels), {
     mergeValues: true,
     legend,
     tooltip,

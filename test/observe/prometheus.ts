@@ -27,7 +27,7 @@ export const queries: readonly string[] = [
   ]),
 ];
 
-export async function withoutData(all: readonly string[]): Promise<readonly string[]> {
+export async function queriesWithoutData(all: readonly string[]): Promise<readonly string[]> {
   const empty: string[] = [];
   for (const expr of all) if (!(await query(expr)).some(({ value }) => value?.[1] !== 'NaN')) empty.push(expr);
   return empty;

@@ -41,28 +41,31 @@ beforeAll(() => {
   git(repository, 'add', '--all');
   git(repository, '-c', 'user.name=test', '-c', 'user.email=test@localhost', 'commit', '--quiet', '--message=tree');
   // Share npm's download cache, but keep the npx cache in this test's directory so that it is removed.
-  const known = execFileSync('npm', ['config', 'get', 'cache'], { env: plainEnvironment(), encoding: 'utf8' }).trim();
-  mkdirSync(join(known, '_cacache'), { recursive: true });
+  const userCache = execFileSync('npm', ['config', 'get', 'cache'], {
+    env: plainEnvironment(),
+    encoding: 'utf8',
+  }).trim();
+  mkdirSync(join(userCache, '_cacache'), { recursive: true });
   mkdirSync(cache);
-  symlinkSync(join(known, '_cacache'), join(cache, '_cacache'));
+  symlinkSync(join(userCache, '_cacache'), join(cache, '_cacache'));
 });
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 /** A long timeout, because npm may have to download packages. */
-const patient = { timeout: 600_000 };
+const longTimeout = { timeout: 600_000 };
 
 test.concurrent.each([
   { way: 'npm install --global', args: ['install', '--global', '--prefix', '.', url], command: 'bin/paws-top' },
   { way: 'npm install', args: ['install', url], command: 'node_modules/.bin/paws-top' },
 ])(
   '$way from git installs a complete package that works from another directory',
-  patient,
+  longTimeout,
   async ({ way, args, command }) => {
     const folder = join(scratch, way.replaceAll(' ', '-'));
     mkdirSync(folder);
     writeFileSync(join(folder, 'package.json'), '{}');
     await promisify(execFile)('npm', args, { cwd: folder, env });
-    const run = (...words: string[]) => runCli(words, { command: join(folder, command), cwd: tmpdir() });
+    const run = (...cliArgs: string[]) => runCli(cliArgs, { command: join(folder, command), cwd: tmpdir() });
     const { code, stdout, stderr } = await run('replay', 'demo', '--json');
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
@@ -70,7 +73,7 @@ test.concurrent.each([
   },
 );
 
-test.concurrent('npx runs it from git', patient, async () => {
+test.concurrent('npx runs it from git', longTimeout, async () => {
   const args = ['--yes', url, 'replay', 'demo', '--json'];
   const { stdout } = await promisify(execFile)('npx', args, { cwd: tmpdir(), env });
   expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
-import { ensureStack, ours } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { ensureStack, projectArgs } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const scratch = mkdtempSync(join(tmpdir(), 'paws-top-package-'));
@@ -58,7 +58,7 @@ test('the package has no runtime dependencies', () => {
 test('the package works from another directory when installed into an empty prefix', async () => {
   const version = await runCli(['--version'], options);
   expect(version).toMatchObject({ code: 0, stderr: '' });
-  const status = await runCli(['status', '--json', '--wait', ...ours], options);
+  const status = await runCli(['status', '--json', '--wait', ...projectArgs], options);
   expect(status).toMatchObject({ code: 0, stderr: '' });
   expect(JSON.parse(status.stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
 });
@@ -66,7 +66,7 @@ test('the package works from another directory when installed into an empty pref
 test('the installed package finds its shipped stack, so up has nothing to do', async () => {
   const up = await runCli(['up', 'full'], { ...options, timeoutMs: 100_000 });
   expect(up).toMatchObject({ code: 0 });
-  within(up.ms, 30_000);
+  expectWithinMs(up.ms, 30_000);
 });
 
 test('an unsupported Node.js version gets a one-line error', async () => {

@@ -5,8 +5,8 @@ import { report } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
-import { insideOf } from '../../source/systems/kit/connection-parts.ts';
-import { fakeMeans, seeing, service } from '../actions/fake-means.ts';
+import { networkAddressesOf } from '../../source/systems/kit/connection-parts.ts';
+import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from '../actions/fake-means.ts';
 import { containerWith } from '../engine/containers.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
@@ -26,7 +26,7 @@ function scaled(): Snapshot {
 
 test('a drill finds a scaled member by its name and by its container', () => {
   for (const member of ['cache-2', 'paws-redis2-1']) {
-    expect(targetsOf({ member }, seeing(scaled()))).toMatchObject([
+    expect(targetsOf({ member }, stateFromSnapshot(scaled()))).toMatchObject([
       { name: 'paws-redis2-1', container: 'paws-redis2-1' },
     ]);
   }
@@ -38,8 +38,8 @@ test('renaming the master does not count as a failover', () => {
 });
 
 test('recreating one replica names the others that Compose recreates with it, and Enter cancels', async () => {
-  const { means, running } = fakeMeans(scaled());
-  const target = { ...service('redis2'), name: 'cache-2', member: 'paws-redis2-1' };
+  const { means, running } = fakeActionDependencies(scaled());
+  const target = { ...serviceTarget('redis2'), name: 'cache-2', member: 'paws-redis2-1' };
   const preview = await recreateActions[0]?.preview({ ...running([target]), means });
   expect(preview?.effects.join()).toMatch(/cache-1 and cache-3 will be recreated/);
   expect(preview?.choices[0]?.id).toBe('leave');
@@ -54,7 +54,7 @@ test('connection strings for the network name each replica of a scaled etcd', as
     }),
   );
   const { access } = await discover(await fakeEngine(containers).connect(), containers, { project: 'p' });
-  expect(insideOf(access, { access, containers }, 2_379)).toEqual([
+  expect(networkAddressesOf(access, { access, containers }, 2_379)).toEqual([
     { name: 'p-etcd-1', host: 'p-etcd-1', port: 2_379 },
     { name: 'p-etcd-2', host: 'p-etcd-2', port: 2_379 },
   ]);

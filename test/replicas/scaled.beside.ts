@@ -4,11 +4,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { lastingStack } from '../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
 
 const project = 'scaled-replicas';
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:
   cache:
@@ -30,7 +30,7 @@ afterAll(() => rmSync(state, { recursive: true }));
 const env = { XDG_STATE_HOME: state };
 const run = (...args: readonly string[]) => runCli([...args, '--project', project], { env });
 const prefixes = (text: string): readonly string[] => (text.match(/\bapi\S*(?= .*hello)/g) ?? []).sort();
-const patiently = { timeout: 30_000 };
+const longPoll = { timeout: 30_000 };
 
 test('up counts containers, and shows each replica', async () => {
   const { code, stderr } = await run('up', '--compose-file', join(await stack.folder(), 'compose.yaml'));
@@ -53,12 +53,12 @@ test('logs name each replica, and select one replica or all, also from an archiv
 test('on the screen, l on a replica shows only its lines', async () => {
   const terminal = openTerminal({ args: ['--project', project], env });
   onTestFinished(() => terminal.close());
-  await terminal.waitFor(/ api-3 /, patiently.timeout);
+  await terminal.waitFor(/ api-3 /, longPoll.timeout);
   const selected = (screen: string): string => screen.split('\n')[terminal.inverseRow()] ?? '';
   terminal.press('1');
-  await terminal.waitFor((screen) => / api-1 /.test(selected(screen)), patiently.timeout);
+  await terminal.waitFor((screen) => / api-1 /.test(selected(screen)), longPoll.timeout);
   terminal.press('l');
-  await terminal.waitFor(/Logs ── api-1 · following.*hello/s, patiently.timeout);
+  await terminal.waitFor(/Logs ── api-1 · following.*hello/s, longPoll.timeout);
   expect(prefixes(terminal.screen())).toEqual(['api-1']);
 });
 
@@ -90,17 +90,17 @@ test('scaling a monitored member renames it without reporting a leader change', 
   const scale = (count: number) =>
     stack.compose('up', '--detach', '--no-recreate', '--scale', `cache=${count}`, 'cache');
   const [events, logs] = [follow('events', '--follow'), follow('logs', 'cache')];
-  await expect.poll(events, patiently).toMatch(/watching/);
-  await expect.poll(logs, patiently).toMatch(/\bcache .*Ready to accept/);
+  await expect.poll(events, longPoll).toMatch(/watching/);
+  await expect.poll(logs, longPoll).toMatch(/\bcache .*Ready to accept/);
 
   await scale(2);
   const report = await stack.told(({ containers }) => containers.length === 5);
   expect(report.redis?.members.map(({ name }) => name)).toEqual([`${project}-cache-1`, `${project}-cache-2`]);
-  await expect.poll(logs, patiently).toMatch(/\bcache-2 .*Ready to accept/);
-  await expect.poll(events, patiently).toMatch(/cache-2 (appeared|started)/);
+  await expect.poll(logs, longPoll).toMatch(/\bcache-2 .*Ready to accept/);
+  await expect.poll(events, longPoll).toMatch(/cache-2 (appeared|started)/);
 
   await scale(1);
-  await expect.poll(events, patiently).toMatch(/cache-2 removed/);
+  await expect.poll(events, longPoll).toMatch(/cache-2 removed/);
   expect((await run('events', '--no-follow')).stdout).toMatch(/cache-2 removed/);
   expect(events().split('watching')[1]).not.toMatch(/cache(-1)? /);
 });

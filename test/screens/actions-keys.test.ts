@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import { having, healthySnapshot, now, stopped } from '../helpers/snapshots.ts';
 import { done, fakeActions, leaderPreview, planPreview, preview, progress, settingPreview } from './fake-actions.ts';
-import { progress as drillProgress, fakeDrills, leftover } from './fake-drills.ts';
+import { progress as drillProgress, fakeDrills, unhealedEntry } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
 
 const started = (asked: readonly string[]) => asked.filter((what) => what.startsWith('start'));
@@ -106,15 +106,15 @@ test('choosing "leave it as it is" starts nothing', async () => {
 
 test("a destructive action requires the target's name, and printable keys are text input even while the preview loads", async () => {
   const actions = fakeActions();
-  const looked = Promise.withResolvers<ReturnType<typeof preview>>();
-  actions.foresee(looked.promise);
+  const pendingPreview = Promise.withResolvers<ReturnType<typeof preview>>();
+  actions.foresee(pendingPreview.promise);
   const screen = await openScreen({ actions });
   screen.type('3xreini\r');
   await screen.until(/looking …/);
   screen.type('nyq x');
   await screen.until(/> nyq x▏/);
   screen.type('\r');
-  looked.resolve(preview({ choices: [{ id: 'go', label: 'reinitialise it' }] }));
+  pendingPreview.resolve(preview({ choices: [{ id: 'go', label: 'reinitialise it' }] }));
   await screen.until(/› reinitialise it/);
   screen.type('\r');
   await screen.until(/that is not patroni1; nothing was started/);
@@ -200,8 +200,8 @@ test('the dialog shows the error when an action fails to start or its preview fa
 
 test('a preview that arrives after its dialog was closed is ignored', async () => {
   const actions = fakeActions();
-  const looked = Promise.withResolvers<ReturnType<typeof preview>>();
-  actions.foresee(looked.promise);
+  const pendingPreview = Promise.withResolvers<ReturnType<typeof preview>>();
+  actions.foresee(pendingPreview.promise);
   const screen = await openScreen({ actions });
   screen.type('3r');
   await screen.until(/looking …/);
@@ -210,8 +210,8 @@ test('a preview that arrives after its dialog was closed is ignored', async () =
   actions.foresee(leaderPreview);
   screen.type('jr');
   await screen.until(/› switch over first/);
-  looked.resolve(preview());
-  await looked.promise;
+  pendingPreview.resolve(preview());
+  await pendingPreview.promise;
   screen.type('\x1b[B');
   await screen.until(/Restart ── patroni2[\s\S]*› restart at once/);
 });
@@ -366,7 +366,7 @@ test('an action and a drill cannot run at the same time, and each shows the reas
 test('leftovers of an interrupted change are reported, except while an action is running', async () => {
   const actions = fakeActions();
   const drills = fakeDrills({ heals: ['the settings of Patroni are as before'] });
-  drills.leave([{ ...leftover, drill: 'action', what: 'change of profile to minimal' }]);
+  drills.leave([{ ...unhealedEntry, drill: 'action', what: 'change of profile to minimal' }]);
   const screen = await openScreen({ actions, drills });
   expect(screen.text()).toMatch(/▲ 1 change left unfinished: H puts it right, then begin anew/);
   actions.go(progress());

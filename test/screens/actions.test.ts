@@ -235,6 +235,6 @@ test('with NO_COLOR, a dialog has no colours and the same text', async () => {
   expect(plain.text).toBe(coloured.text);
   expect(coloured.raw).toMatch(/\x1b\[32m\+/);
   expect(plain.raw).not.toMatch(/\x1b\[[\d;]*3[0-7]m/);
-  const words = [...coloured.raw.matchAll(/\x1b\[[\d;]*3[1-7]m([^\x1b]*)\x1b/g)].map(([, text]) => text ?? '');
-  expect(words.filter((text) => /[a-z]{3}/.test(text))).toEqual([]);
+  const colouredTexts = [...coloured.raw.matchAll(/\x1b\[[\d;]*3[1-7]m([^\x1b]*)\x1b/g)].map(([, text]) => text ?? '');
+  expect(colouredTexts.filter((text) => /[a-z]{3}/.test(text))).toEqual([]);
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
-import type { Connection, Connections } from '../../source/systems/kit/console-types.ts';
+import type { ConnectionString, Connections } from '../../source/systems/kit/console-types.ts';
 import { openScreen } from './screen.ts';
 
 const uri = (password: string) =>
@@ -12,7 +12,7 @@ const spring = (password: string) =>
     `spring.data.redis.password=${password}`,
   ].join('\n');
 
-const known: readonly Connection[] = [
+const known: readonly ConnectionString[] = [
   {
     title: 'psql, libpq: writes',
     clients: ['psql', 'psycopg', 'pgx'],
@@ -38,7 +38,7 @@ const known: readonly Connection[] = [
 
 /** A fake whose connection strings become available after `refresh`. */
 function fake(fails = false): Connections {
-  let list: readonly Connection[] = [];
+  let list: readonly ConnectionString[] = [];
   return {
     list: () => list,
     async refresh() {
@@ -90,11 +90,11 @@ test('connection strings also open with --read-only, and a loading error is show
 });
 
 test('an empty list shows a message once loading has finished', async () => {
-  const looked = Promise.withResolvers<void>();
-  const screen = await openScreen({ connections: { list: () => [], refresh: () => looked.promise } });
+  const pendingRefresh = Promise.withResolvers<void>();
+  const screen = await openScreen({ connections: { list: () => [], refresh: () => pendingRefresh.promise } });
   screen.type('o');
   await screen.until(/looking …/);
-  looked.resolve();
+  pendingRefresh.resolve();
   await screen.until(/there is nothing here to connect to/);
 });
 

@@ -85,7 +85,7 @@ test('if no console can be opened, the UI stays and shows the reason', async () 
 test('a console does not open if the user has moved on before it was ready', async () => {
   const { consoles, asked } = fakeConsoles();
   const finding = Promise.withResolvers<void>();
-  const slow: Consoles = { find: (...words) => finding.promise.then(() => consoles.find(...words)) };
+  const slow: Consoles = { find: (...args) => finding.promise.then(() => consoles.find(...args)) };
   const screen = await openScreen({ actions: fakeActions(), consoles: slow });
   screen.type('e');
   screen.type('?');

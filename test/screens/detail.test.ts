@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { createHistory } from '../../source/monitor/history.ts';
-import type { View } from '../../source/monitor/types.ts';
+import type { StackView } from '../../source/monitor/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { having, healthySnapshot, now, silent } from '../helpers/snapshots.ts';
@@ -43,7 +43,7 @@ function at(ms: number): Snapshot {
 }
 
 /** A view with `ms` of history, sampled every second for the last ten minutes and every 30 seconds before that. */
-function seenFor(ms: number): View & { readonly history: ReturnType<typeof createHistory> } {
+function viewWithHistory(ms: number): StackView & { readonly history: ReturnType<typeof createHistory> } {
   const history = createHistory(30_000);
   for (let age = ms; age > 0; age -= age > 10 * minute ? 30_000 : 1_000)
     history.record(report(at(now - age)), now - age);
@@ -52,7 +52,7 @@ function seenFor(ms: number): View & { readonly history: ReturnType<typeof creat
   return { snapshot, report: report(snapshot), events: [], incidents: [], history };
 }
 
-const tenMinutes = seenFor(11 * minute);
+const tenMinutes = viewWithHistory(11 * minute);
 const record = (history: typeof tenMinutes.history, ms: number): void => history.record(report(at(ms)), ms);
 const sizes = [
   [120, 40],
@@ -83,7 +83,7 @@ test('without UTF-8, graphs are drawn as ASCII bars', async () => {
 });
 
 test('t cycles the graph range through ten minutes, two hours and one day', async () => {
-  const screen = await openScreen({ view: seenFor(125 * minute) });
+  const screen = await openScreen({ view: viewWithHistory(125 * minute) });
   screen.type('3j\r');
   await screen.until(/History ── 10 minutes until 21:04/);
   expect(screen.text()).toMatch(/t graphs/);
@@ -125,7 +125,7 @@ test('a metric has the same value in its graph, the detail list and its pane', a
   )?.[1];
   screen.type('\r');
   const detail = await screen.until(/What it uses/);
-  const written = [...detail.matchAll(/ cpu +([\d.]+) %/g)].map(([, figure]) => figure);
+  const written = [...detail.matchAll(/ cpu +([\d.]+) %/g)].map(([, value]) => value);
   expect(written).toEqual([cpu, cpu]);
   expect(detail).not.toMatch(/[a-z][A-Z]\w+ {2}/);
 });

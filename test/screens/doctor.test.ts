@@ -4,8 +4,8 @@ import { checks } from '../../source/doctor/checks.ts';
 import { createDoctor, diagnose } from '../../source/doctor/doctor.ts';
 import type { DoctorFacts } from '../../source/doctor/facts-types.ts';
 import type { Diagnosis, Doctor } from '../../source/systems/kit/check.ts';
-import { healthyMachine, machineAilments } from '../doctor/machine-ailments.ts';
-import { containing, having, healthySnapshot, now, stopped } from '../helpers/snapshots.ts';
+import { healthyMachine, machineProblemCases } from '../doctor/machine-ailments.ts';
+import { having, healthySnapshot, now, stopped, withContainerFields } from '../helpers/snapshots.ts';
 import { fakeDrills, progress } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
 
@@ -16,16 +16,16 @@ const sizes = [
 ] as const;
 
 const examined = (facts: DoctorFacts): Diagnosis => diagnose(facts, checks, { at: now, tookMs: 1_420 });
-const ailing = (check: string): DoctorFacts => {
-  const found = machineAilments.find((each) => each.check === check);
+const factsFailing = (check: string): DoctorFacts => {
+  const found = machineProblemCases.find((each) => each.check === check);
   if (found === undefined) throw new Error(`no ailment for ${check}`);
   return found.facts;
 };
 
 /** Facts with a paused container, two default passwords, leftover firewall rules and one item that could not be read. */
-const ill: DoctorFacts = {
-  ...ailing('machine.address-rules'),
-  containers: ailing('containers.paused').containers.map((each) =>
+const unhealthyFacts: DoctorFacts = {
+  ...factsFailing('machine.address-rules'),
+  containers: factsFailing('containers.paused').containers.map((each) =>
     /^(redis1|redis2)$/.test(each.container.service ?? '') ? { ...each, env: { REDIS_PASSWORD: 'redis' } } : each,
   ),
   unread: ['whether the containers are what the compose file says: Compose 2.20.2 made them and this is 2.26.1'],
@@ -57,7 +57,7 @@ const situations: readonly {
 }[] = [
   {
     name: 'findings',
-    answer: examined(ill),
+    answer: examined(unhealthyFacts),
     until: /\d+ checks, 4 findings, in 1\.4 s/,
     facts: [
       /✖ paws-etcd1-1: it is paused/,
@@ -74,7 +74,7 @@ const situations: readonly {
   { name: 'looking', answer: never, until: /looking …/, facts: [/Looks at the machine, its engine, the containers/] },
   {
     name: 'engine-lost',
-    answer: examined(ailing('machine.engine')),
+    answer: examined(factsFailing('machine.engine')),
     until: /1 finding, in/,
     facts: [/✖ nobody listens/, /mend +sudo dockerd/],
   },
@@ -94,7 +94,7 @@ for (const [columns, rows] of sizes) {
 }
 
 test('findings of one check share their explanation, can be filtered, and are followed by the items that were not checked', async () => {
-  const screen = await openScreen({ size: [120, 60], doctor: doctorOf(examined(ill)).doctor });
+  const screen = await openScreen({ size: [120, 60], doctor: doctorOf(examined(unhealthyFacts)).doctor });
   screen.type('D');
   const text = await screen.until(/4 findings/);
   expect(text.match(/REDIS_PASSWORD is a password that everybody tries first/g)).toHaveLength(2);
@@ -107,7 +107,7 @@ test('findings of one check share their explanation, can be filtered, and are fo
 });
 
 test('Ctrl+R reruns the doctor while the previous findings stay visible', async () => {
-  const { doctor, asked } = doctorOf(examined(ill), never);
+  const { doctor, asked } = doctorOf(examined(unhealthyFacts), never);
   const screen = await openScreen({ doctor });
   screen.type('D');
   await screen.until(/4 findings/);
@@ -175,16 +175,16 @@ test('the doctor does not run automatically during a drill', async () => {
 });
 
 test("each verdict reason shows a fix: the doctor's if it has one, otherwise a generic one", async () => {
-  const { doctor } = doctorOf(examined(ill));
+  const { doctor } = doctorOf(examined(unhealthyFacts));
   const screen = await openScreen({
     doctor,
-    view: viewOf(having(healthySnapshot(), stopped('redis2'), containing('etcd1', { health: 'unhealthy' }))),
+    view: viewOf(having(healthySnapshot(), stopped('redis2'), withContainerFields('etcd1', { health: 'unhealthy' }))),
   });
   screen.type('v');
   expect(await screen.until(/Now/)).toMatch(/redis2.*\n.*→ docker start paws-redis2-1/);
   screen.type('vD');
   await screen.until(/4 findings/);
-  screen.show(viewOf(having(healthySnapshot({ at: now + 1_000 }), containing('etcd1', { state: 'paused' }))));
+  screen.show(viewOf(having(healthySnapshot({ at: now + 1_000 }), withContainerFields('etcd1', { state: 'paused' }))));
   screen.type('Dv');
   expect(await screen.until(/Now/)).toMatch(/etcd1.*\n.*→ docker unpause paws-etcd1-1 \(D\)/);
 });

@@ -1,21 +1,21 @@
-import type { Logs } from '../../source/logs/types.ts';
+import type { LogPipeline } from '../../source/logs/types.ts';
 import { themeFor } from '../../source/text/theme.ts';
 import { draw } from '../../source/ui/frame/draw.ts';
-import { bodyOf } from '../../source/ui/frame/layered.ts';
+import { drawLayers } from '../../source/ui/frame/layered.ts';
 import { initialState } from '../../source/ui/layers.ts';
 import { logsModel } from '../../source/ui/logs/log.ts';
-import type { LogLayer, LogLook } from '../../source/ui/logs/log-types.ts';
-import { logOf, openedLog } from '../../source/ui/logs/state-logs.ts';
+import type { LogDisplayOptions, LogLayer } from '../../source/ui/logs/log-types.ts';
+import { logOf, openLogLayer } from '../../source/ui/logs/state-logs.ts';
 import { now } from '../helpers/snapshots.ts';
 import { viewOf } from './screen.ts';
 
-const layer = logOf(openedLog(initialState, null, null)) as LogLayer;
+const layer = logOf(openLogLayer(initialState, null, null)) as LogLayer;
 
 /** Renders one frame of the log view without a terminal. */
-export function drawn(
-  logs: Logs,
+export function renderLogFrame(
+  logs: LogPipeline,
   changes: Partial<LogLayer> = {},
-  looks: Partial<LogLook> = {},
+  displayOptions: Partial<LogDisplayOptions> = {},
   size: readonly [number, number] = [80, 24],
 ) {
   const [columns, rows] = size;
@@ -25,7 +25,7 @@ export function drawn(
     state: {
       ...initialState,
       logs: true,
-      logLook: { ...initialState.logLook, ...looks },
+      logLook: { ...initialState.logLook, ...displayOptions },
       layers: [{ ...layer, ...changes }],
     },
     columns,
@@ -35,7 +35,7 @@ export function drawn(
     readOnly: false,
     theme: themeFor({ LANG: 'C.UTF-8', NO_COLOR: '1' }),
     drills: null,
-    layered: bodyOf,
+    layered: drawLayers,
     logs: logsModel(logs),
     actions: null,
     connections: null,
@@ -43,7 +43,7 @@ export function drawn(
     leaving: false,
   });
 }
-export const textOf = (...options: Parameters<typeof drawn>): string =>
-  drawn(...options)
+export const renderLogText = (...options: Parameters<typeof renderLogFrame>): string =>
+  renderLogFrame(...options)
     .lines.join('\n')
     .replaceAll(/\x1b\[[\d;]*m/g, '');

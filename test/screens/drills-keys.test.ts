@@ -1,6 +1,6 @@
 import process from 'node:process';
 import { expect, test } from 'vitest';
-import { done, fakeDrills, leftover, notReady, plan, progress } from './fake-drills.ts';
+import { done, fakeDrills, notReady, plan, progress, unhealedEntry } from './fake-drills.ts';
 import { openScreen, viewOf } from './screen.ts';
 
 test('a drill can be chosen, confirmed, followed, left running, reopened and dismissed', async () => {
@@ -153,7 +153,7 @@ test('a drill view that does not fit scrolls to the end and back to the top', as
 
 test('H asks for confirmation, heals leftover faults and reports what it did', async () => {
   const drills = fakeDrills({ heals: ['patroni2 runs again (unpaused)'] });
-  drills.leave([leftover]);
+  drills.leave([unhealedEntry]);
   const screen = await openScreen({ drills });
   expect(screen.text()).toMatch(/▲ 1 fault left from an earlier run: H heals/);
   screen.type('H');

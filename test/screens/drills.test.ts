@@ -6,11 +6,11 @@ import {
   type FakeDrills,
   fakeDrills,
   lane,
-  leftover,
   plan,
   progress,
   report,
   result,
+  unhealedEntry,
 } from './fake-drills.ts';
 import { openScreen, type TestScreen } from './screen.ts';
 
@@ -229,7 +229,7 @@ const situations: readonly Situation[] = [
   },
   {
     name: 'faults that an earlier run has left, and the dialog that heals them',
-    prepare: (drills) => drills.leave([leftover]),
+    prepare: (drills) => drills.leave([unhealedEntry]),
     keys: 'H',
     until: /Heal now ── Enter undoes this:/,
     facts: [/▲ 1 fault left from an earlier run: H heals/, /▲ pause of patroni2, by patroni-leader-pause, 5m ago/],

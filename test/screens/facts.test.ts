@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { eventOf } from '../helpers/events.ts';
 import {
   container,
-  containing,
   having,
   healthySnapshot,
   missing,
@@ -10,6 +9,7 @@ import {
   paused,
   silent,
   stopped,
+  withContainerFields,
 } from '../helpers/snapshots.ts';
 import { fakeActions } from './fake-actions.ts';
 import { openScreen, viewOf } from './screen.ts';
@@ -182,7 +182,9 @@ const order = (text: string) =>
   [...text.matchAll(/^[ │] ?(\w+) +(?:running|exited|missing|paused)/gm)].map(([, name]) => name);
 
 test('when not all containers fit, unhealthy ones come first unless the user has chosen a sort order', async () => {
-  const view = viewOf(having(healthySnapshot(), stopped('redis3'), containing('sentinel1', { health: 'unhealthy' })));
+  const view = viewOf(
+    having(healthySnapshot(), stopped('redis3'), withContainerFields('sentinel1', { health: 'unhealthy' })),
+  );
   const small = await openScreen({ size: [80, 24], view });
   expect(order(small.text()).slice(0, 3)).toEqual(['redis3', 'sentinel1', 'etcd1']);
   small.type('s\rg');

@@ -1,4 +1,10 @@
-import type { Action, ActionProgress, Actions, Preview, Target } from '../../source/systems/kit/types.ts';
+import type {
+  Action,
+  ActionController,
+  ActionPreview,
+  ActionProgress,
+  Target,
+} from '../../source/systems/kit/types.ts';
 import { now } from '../helpers/snapshots.ts';
 
 export const target = (name: string): Target => ({
@@ -24,22 +30,22 @@ export const action = (change: Partial<Action> & Pick<Action, 'id' | 'label' | '
   ...change,
 });
 
-const stateOf = (target: Target, seen: Parameters<Action['unavailable']>[1]) =>
-  seen.report.containers.find(({ name }) => name === target.container)?.state ?? 'missing';
+const stateOf = (target: Target, stackState: Parameters<Action['unavailable']>[1]) =>
+  stackState.report.containers.find(({ name }) => name === target.container)?.state ?? 'missing';
 
 export const restart = action({
   id: 'container.restart',
   label: 'Restart',
   does: 'Stops the container in order and starts it again.',
   many: true,
-  unavailable: (one, seen) => (stateOf(one, seen) === 'running' ? null : 'it does not run'),
+  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'it does not run'),
 });
 const stop = action({
   id: 'container.stop',
   label: 'Stop',
   does: 'Stops the container in order; it stays stopped until somebody starts it.',
   many: true,
-  unavailable: (one, seen) => (stateOf(one, seen) === 'running' ? null : 'it does not run'),
+  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'it does not run'),
 });
 const start = action({
   id: 'container.start',
@@ -47,7 +53,7 @@ const start = action({
   does: 'Starts the container.',
   danger: 'safe',
   many: true,
-  unavailable: (one, seen) => (stateOf(one, seen) === 'exited' ? null : 'it is not stopped'),
+  unavailable: (one, stackState) => (stateOf(one, stackState) === 'exited' ? null : 'it is not stopped'),
 });
 export const remove = action({
   id: 'container.remove',
@@ -63,7 +69,7 @@ export const reinitialise = action({
   scope: 'member',
   system: 'patroni',
   danger: 'destroys',
-  unavailable: (one, seen) => (seen.report.patroni?.leader === one.name ? 'it leads' : null),
+  unavailable: (one, stackState) => (stackState.report.patroni?.leader === one.name ? 'it leads' : null),
 });
 export const setting = action({
   id: 'patroni.setting',
@@ -109,7 +115,7 @@ const profile = (name: string, services: readonly string[]): Action =>
     does: `Moves to ${services.length} services: leadership first, then what comes and goes, without losing a write.`,
     scope: 'profile',
     services,
-    unavailable: (_, seen) => (seen.report.profile === name ? 'it is the active one' : null),
+    unavailable: (_, stackState) => (stackState.report.profile === name ? 'it is the active one' : null),
   });
 const profiles = [
   profile('minimal', core),
@@ -119,7 +125,7 @@ const profiles = [
 
 const table = [restart, stop, start, remove, reinitialise, setting, rolling, sentinelReset, pauseStack, down];
 
-export const preview = (change: Partial<Preview> = {}): Preview => ({
+export const preview = (change: Partial<ActionPreview> = {}): ActionPreview => ({
   effects: ['patroni1 is a replica: nobody outside notices, and commits wait for patroni3 meanwhile.'],
   literal: ['POST /containers/paws-patroni1-1/restart?t=10'],
   diff: [],
@@ -209,12 +215,12 @@ export const done = (change: Partial<ActionProgress> = {}): ActionProgress =>
     ...change,
   });
 
-export type FakeActions = Actions & {
+export type FakeActions = ActionController & {
   /** The calls received so far: `refresh`, `preview container.restart patroni2`, `start container.restart patroni2: go`. */
   readonly asked: readonly string[];
   go(progress: ActionProgress | null): void;
   /** Sets the result of later previews. A promise is awaited. */
-  foresee(next: Preview | Promise<Preview>): void;
+  foresee(next: ActionPreview | Promise<ActionPreview>): void;
   /** Makes later calls to `start` throw this error. */
   refuse(error: Error): void;
   /** Lets a pending `stop` call resolve. */
@@ -227,14 +233,14 @@ export function fakeActions(): FakeActions {
   const listeners = new Set<() => void>();
   let all: readonly Action[] = table;
   let current: ActionProgress | null = null;
-  let foreseen: Preview | Promise<Preview> = preview();
-  let refusing: Error | null = null;
+  let nextPreview: ActionPreview | Promise<ActionPreview> = preview();
+  let startError: Error | null = null;
   const stopping = Promise.withResolvers<void>();
   const go = (next: ActionProgress | null): void => {
     current = next;
     for (const listener of listeners) listener();
   };
-  const words = ({ id }: Action, targets: readonly Target[], input: string) =>
+  const describeCall = ({ id }: Action, targets: readonly Target[], input: string) =>
     [id, ...targets.map(({ name }) => name), ...(input === '' ? [] : [`"${input}"`])].join(' ');
   return {
     list: () => all,
@@ -243,8 +249,8 @@ export function fakeActions(): FakeActions {
       all = [...table, ...profiles];
     },
     async preview(chosen, targets, input) {
-      asked.push(`preview ${words(chosen, targets, input)}`);
-      return foreseen;
+      asked.push(`preview ${describeCall(chosen, targets, input)}`);
+      return nextPreview;
     },
     progress: {
       get: () => current,
@@ -254,8 +260,8 @@ export function fakeActions(): FakeActions {
       },
     },
     start(chosen, { targets, input, choice, preview: { literal } }) {
-      if (refusing !== null) throw refusing;
-      asked.push(`start ${words(chosen, targets, input)}: ${choice}`);
+      if (startError !== null) throw startError;
+      asked.push(`start ${describeCall(chosen, targets, input)}: ${choice}`);
       const { id, label, danger } = chosen;
       go(progress({ action: { id, label, danger }, targets, literal, steps: [] }, 0));
     },
@@ -271,10 +277,10 @@ export function fakeActions(): FakeActions {
     asked,
     go,
     foresee(next) {
-      foreseen = next;
+      nextPreview = next;
     },
     refuse(error) {
-      refusing = error;
+      startError = error;
     },
     stopped: () => stopping.resolve(),
   };

@@ -1,21 +1,21 @@
-import type { System } from '../../source/base/topology.ts';
+import type { SystemName } from '../../source/base/topology.ts';
 import type {
   Drill,
   DrillPlan,
   DrillProgress,
   DrillReport,
   Drills,
+  DrillTarget,
   Fault,
   JournalEntry,
-  Lane,
   SystemResult,
-  Target,
+  WriteLane,
 } from '../../source/systems/kit/drills/types.ts';
 import { now } from '../helpers/snapshots.ts';
 
-export const target = (name: string): Target => ({
+export const target = (name: string): DrillTarget => ({
   name,
-  system: name.replace(/\d+$/, '') as System,
+  system: name.replace(/\d+$/, '') as SystemName,
   container: `paws-${name}-1`,
   containerId: `id of ${name}`,
 });
@@ -124,7 +124,7 @@ const others: readonly DrillPlan[] = ['stop', 'pause', 'restart', 'crash', 'isol
 );
 
 /** Builds a lane from one letter per time slice: a acked, f failed, i indeterminate, b acked and failed, space none. */
-export function lane(letters: string, beforeInjection = 8): Lane {
+export function lane(letters: string, beforeInjection = 8): WriteLane {
   const of = (wanted: string) => [...letters].map((letter) => (wanted.includes(letter) ? 5 : 0));
   return { sliceMs: 250, fromMs: -250 * beforeInjection, acked: of('ab'), failed: of('fb'), indeterminate: of('i') };
 }
@@ -224,7 +224,7 @@ export const done = (change: Partial<DrillReport> = {}, more: Partial<DrillProgr
     38_000,
   );
 
-export const leftover: JournalEntry = {
+export const unhealedEntry: JournalEntry = {
   schema: 1,
   id: 'one',
   project: 'paws',

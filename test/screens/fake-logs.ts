@@ -1,5 +1,13 @@
-import { createBuffer } from '../../source/logs/buffer.ts';
-import type { Bounds, Finder, LineKind, LogBuffer, Logs, Search, SourceState } from '../../source/logs/types.ts';
+import { createLogBuffer } from '../../source/logs/buffer.ts';
+import type {
+  LineKind,
+  LogBuffer,
+  LogBufferBounds,
+  LogFinder,
+  LogPipeline,
+  LogSearchState,
+  LogSourceState,
+} from '../../source/logs/types.ts';
 import { now } from '../helpers/snapshots.ts';
 
 export const stackServices = [
@@ -17,7 +25,7 @@ export type FakeLine = {
   readonly cut?: number;
 };
 
-export type FakeLogs = Logs & {
+export type FakeLogs = LogPipeline & {
   put(lines: readonly FakeLine[]): void;
   /** The service selections passed to `choose`, newest last. */
   readonly chosen: (readonly string[] | null)[];
@@ -25,9 +33,9 @@ export type FakeLogs = Logs & {
 
 export type FakeLogsOptions = {
   readonly services?: readonly string[];
-  readonly states?: Readonly<Record<string, SourceState['state']>>;
+  readonly states?: Readonly<Record<string, LogSourceState['state']>>;
   readonly trouble?: string | null;
-  readonly bounds?: Bounds;
+  readonly bounds?: LogBufferBounds;
   /** Simulates a slow search, whose match positions are not known yet. */
   readonly slow?: boolean;
 };
@@ -35,7 +43,7 @@ export type FakeLogsOptions = {
 /** Creates fake logs with a real buffer that the test fills, and a synchronous search. */
 export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptions = {}): FakeLogs {
   const services = options.services ?? stackServices;
-  const buffer = createBuffer(options.bounds ?? { lines: 100_000, bytes: 64_000_000 });
+  const buffer = createLogBuffer(options.bounds ?? { lines: 100_000, bytes: 64_000_000 });
   const finder = fakeFinder(buffer, options.slow ?? false);
   const listeners = new Set<() => void>();
   const chosen: (readonly string[] | null)[] = [];
@@ -84,7 +92,7 @@ export function fakeLogs(lines: readonly FakeLine[] = [], options: FakeLogsOptio
   };
 }
 
-function fakeFinder(buffer: LogBuffer, slow: boolean): Finder {
+function fakeFinder(buffer: LogBuffer, slow: boolean): LogFinder {
   let pattern: string | null = null;
   let expression: RegExp | null = null;
   let trouble: string | null = null;
@@ -101,7 +109,7 @@ function fakeFinder(buffer: LogBuffer, slow: boolean): Finder {
         trouble = 'not a regular expression (Unterminated group)';
       }
     },
-    get state(): Search | null {
+    get state(): LogSearchState | null {
       if (pattern === null) return null;
       return {
         pattern,
@@ -238,7 +246,7 @@ export const failover: readonly FakeLine[] = [
 ];
 
 /** Lines that must be sanitized or measured with care before they are sent to a terminal. */
-export const nasty: readonly FakeLine[] = [
+export const hostileLines: readonly FakeLine[] = [
   {
     ago: 900,
     service: 'backend',

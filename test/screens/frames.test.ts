@@ -30,7 +30,7 @@ const events: readonly StackEvent[] = [
     text: 'patroni2 leads · TL 6 → 7',
   }),
 ];
-const troubled = having(
+const unhealthy = having(
   healthySnapshot(),
   stopped('redis3'),
   silent('etcd1', 2000),
@@ -47,7 +47,7 @@ for (const [columns, rows] of sizes) {
   });
 
   test(`a troubled stack at ${columns}×${rows}`, async () => {
-    const screen = await openScreen({ size: [columns, rows], view: viewOf(troubled, events) });
+    const screen = await openScreen({ size: [columns, rows], view: viewOf(unhealthy, events) });
     await expect(`${screen.text()}\n`).toMatchFileSnapshot(`troubled-${columns}x${rows}.txt`);
   });
 }

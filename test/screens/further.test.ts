@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { RowReading } from '../../source/stack/report.ts';
-import type { Probed, Snapshot } from '../../source/stack/snapshot.ts';
+import type { ProbedMember, Snapshot } from '../../source/stack/snapshot.ts';
 import { memberColumn, memberTable } from '../../source/systems/kit/pane.ts';
 import type { System } from '../../source/systems/system.ts';
 import { cell } from '../../source/text/plain-table.ts';
 import { having, healthySnapshot, silent } from '../helpers/snapshots.ts';
-import { unseen } from '../systems/find/unseen.ts';
+import { undiscoverable } from '../systems/find/unseen.ts';
 
 /**
  * Registers two invented systems that appear nowhere but in the system list. Other test files in this process have
@@ -22,7 +22,7 @@ beforeAll(async () => {
     // Remove the real optional systems, which would otherwise take the first pane keys.
     Reflect.deleteProperty(listed.systems, 'haproxy');
     Reflect.deleteProperty(listed.systems, 'pgbouncer');
-    Object.assign(listed.systems, { gate: further('gate', 'Gate', 5), pool: further('pool', 'Pool', 3) });
+    Object.assign(listed.systems, { gate: extraSystem('gate', 'Gate', 5), pool: extraSystem('pool', 'Pool', 3) });
     return listed;
   });
   ({ openScreen, viewOf } = await import('./screen.ts'));
@@ -33,15 +33,15 @@ afterAll(() => {
   vi.resetModules();
 });
 
-type Members = readonly Probed<object>[];
+type Members = readonly ProbedMember<object>[];
 type Part = { readonly verdict: 'ok' | 'down'; readonly members: readonly RowReading[] };
 const membersOf = (snapshot: Snapshot, name: string) => (snapshot as unknown as Record<string, Members>)[name];
 
-function further(name: string, title: string, usualLines: number): System {
+function extraSystem(name: string, title: string, usualLines: number): System {
   const partOf = (report: object) => (report as Record<string, Part | null | undefined>)[name] ?? null;
   return {
     title,
-    find: unseen,
+    find: undiscoverable,
     judge(snapshot) {
       const members = membersOf(snapshot, name)?.map(
         (member): RowReading => ({ ...member, reading: member.reading.status, ageMs: 0 }),
@@ -71,7 +71,7 @@ function further(name: string, title: string, usualLines: number): System {
 }
 
 /** Returns the view of a stack with the given number of members of each extra system. */
-function withFurther(amounts: { readonly gate?: number; readonly pool?: number }, base = healthySnapshot()) {
+function viewWithExtraSystems(amounts: { readonly gate?: number; readonly pool?: number }, base = healthySnapshot()) {
   const [model] = base.etcd ?? [];
   const named = (name: string, amount: number) =>
     Array.from({ length: amount }, (_, index) => ({
@@ -89,7 +89,7 @@ test.each([
   [80, 24],
   [60, 15],
 ])('draws two extra systems at %i×%i', async (columns, rows) => {
-  const screen = await openScreen({ size: [columns, rows], view: withFurther({ gate: 4, pool: 2 }) });
+  const screen = await openScreen({ size: [columns, rows], view: viewWithExtraSystems({ gate: 4, pool: 2 }) });
   await expect(`${screen.text()}\n`).toMatchFileSnapshot(`further-${columns}x${rows}.txt`);
 });
 
@@ -97,7 +97,7 @@ test.each([
   [80, 24],
   [60, 15],
 ])('a focused extra system is expanded at %i×%i', async (columns, rows) => {
-  const screen = await openScreen({ size: [columns, rows], view: withFurther({ gate: 4, pool: 2 }) });
+  const screen = await openScreen({ size: [columns, rows], view: viewWithExtraSystems({ gate: 4, pool: 2 }) });
   screen.type('6');
   await expect(`${await screen.until(/gate4/)}\n`).toMatchFileSnapshot(`further-focused-${columns}x${rows}.txt`);
 });
@@ -109,16 +109,16 @@ test('an extra system has a key and a pane only if the stack contains it', async
   await screen.until(/redis1 ── Redis/);
   screen.type('?');
   expect(await screen.until(/The etcd members/)).not.toMatch(/The Gate members/);
-  screen.show(withFurther({ gate: 1 }));
+  screen.show(viewWithExtraSystems({ gate: 1 }));
   expect(await screen.until(/6 +The Gate members/)).not.toMatch(/The Pool members/);
   expect(keysText()).not.toMatch(/Gate/);
 });
 
 test('a member of an extra system shows peer reports in its details, and the header shows when the system is down', async () => {
-  const screen = await openScreen({ view: withFurther({ pool: 2 }) });
+  const screen = await openScreen({ view: viewWithExtraSystems({ pool: 2 }) });
   expect(screen.text().split('\n')[0]).not.toMatch(/pool/);
   screen.type('7j\r');
   expect(await screen.until(/pool2 ── Pool/)).toMatch(/patroni1 +was asked by pool2/);
-  screen.show(withFurther({ pool: 2 }, having(healthySnapshot(), silent('etcd1', 20_000))));
+  screen.show(viewWithExtraSystems({ pool: 2 }, having(healthySnapshot(), silent('etcd1', 20_000))));
   await screen.until(/pool ✖/);
 });

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { LogLayer } from '../../source/ui/logs/log-types.ts';
-import { textOf } from './drawn-log.ts';
+import { renderLogText } from './drawn-log.ts';
 import { type FakeLogs, failover, fakeLogs, stackServices } from './fake-logs.ts';
 import { openScreen } from './screen.ts';
 
 /** Excludes markers, which are shown regardless of the selected services. */
-const ofServices = failover.filter(({ service }) => service !== null);
+const serviceLines = failover.filter(({ service }) => service !== null);
 
 test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
   ['nothing written yet', fakeLogs(), {}, /nothing has been written yet/],
@@ -29,14 +29,14 @@ test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
   ['no engine', fakeLogs([], { trouble: 'the engine does not answer' }), {}, /▲ the engine does not answer/],
   [
     'a service of which all fell out',
-    fakeLogs(ofServices, { bounds: { lines: 5, bytes: 9_999 } }),
+    fakeLogs(serviceLines, { bounds: { lines: 5, bytes: 9_999 } }),
     { services: ['etcd1'] },
     /nothing of etcd1 is kept/,
   ],
-  ['no service', fakeLogs(ofServices), { services: [] }, /no service is chosen: s/],
+  ['no service', fakeLogs(serviceLines), { services: [] }, /no service is chosen: s/],
   [
     'a level that a service never had',
-    fakeLogs(ofServices),
+    fakeLogs(serviceLines),
     { services: ['backend'], levels: ['fatal'] },
     /only fatal: L changes the levels *\n *of backend: s changes the services/,
   ],
@@ -63,14 +63,14 @@ test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
   ['levels', fakeLogs(failover), { levels: ['warning', 'error', 'fatal'] }, /warning and worse/],
   ['what was done', fakeLogs(failover), { said: 'saved 1 204 lines to /tmp/x' }, /\n saved 1 204 lines to \/tmp\/x/],
 ])('%s is told', (_, logs, changes, expected) => {
-  expect(textOf(logs, changes)).toMatch(expected);
+  expect(renderLogText(logs, changes)).toMatch(expected);
 });
 
 test('shows "waiting for" only if all selected services are stopped', () => {
   const logs = fakeLogs(failover, { states: { redis3: 'waiting', etcd1: 'waiting' } });
-  expect(textOf(logs, { services: ['redis3'] })).toMatch(/\n waiting for redis3 /);
-  expect(textOf(logs, { services: ['redis3', 'etcd1'] })).toMatch(/\n waiting for etcd1 and redis3 /);
-  for (const services of [null, ['redis3', 'redis2']]) expect(textOf(logs, { services })).not.toMatch(/waiting/);
+  expect(renderLogText(logs, { services: ['redis3'] })).toMatch(/\n waiting for redis3 /);
+  expect(renderLogText(logs, { services: ['redis3', 'etcd1'] })).toMatch(/\n waiting for etcd1 and redis3 /);
+  for (const services of [null, ['redis3', 'redis2']]) expect(renderLogText(logs, { services })).not.toMatch(/waiting/);
 });
 
 test('does not wait for a service that has one running container', () => {
@@ -78,14 +78,14 @@ test('does not wait for a service that has one running container', () => {
   const source = { index: 99, container: 'paws-redis3-2', service: 'redis3' };
   const sources = [...following.sources, { source, state: 'waiting' as const }];
   const scaled = { ...logs, following: { ...following, sources } };
-  expect(textOf(scaled, { services: ['redis3'] })).not.toMatch(/waiting|not run/);
+  expect(renderLogText(scaled, { services: ['redis3'] })).not.toMatch(/waiting|not run/);
 });
 
 test('the hit count is marked "so far" until the search has covered the whole buffer', () => {
   const { finder, ...logs } = fakeLogs(failover);
   const searching = (caughtUp: boolean) => {
     const state = { pattern: 'lock', hits: 3, tested: 20, total: 58, caughtUp, trouble: null };
-    return textOf({ ...logs, finder: { ...finder, search: () => {}, state } }, { filter: 'lock' });
+    return renderLogText({ ...logs, finder: { ...finder, search: () => {}, state } }, { filter: 'lock' });
   };
   expect(searching(false)).toMatch(/\/lock 3 hits so far /);
   expect(searching(true)).toMatch(/\/lock 3 hits +\n/);
@@ -101,40 +101,41 @@ test('a pattern wider than the terminal shows its end while it is typed, and the
 
 test('a line with carriage returns shows its final state, or all of its text in raw mode', () => {
   const logs = fakeLogs([{ ago: 0, service: 'backend', text: '  0% building\r 50% building\r100% building' }]);
-  expect(textOf(logs)).toMatch(/backend +100% building +\n/);
-  expect(textOf(logs, {}, { raw: true })).toMatch(/ 0% building␍ 50% building␍100% building/);
+  expect(renderLogText(logs)).toMatch(/backend +100% building +\n/);
+  expect(renderLogText(logs, {}, { raw: true })).toMatch(/ 0% building␍ 50% building␍100% building/);
 });
 
 test('the status line explains where a hidden match is', () => {
-  const told = (text: string, filter: string, changes: Partial<LogLayer> = {}, looks = {}) => {
+  const matchHint = (text: string, filter: string, changes: Partial<LogLayer> = {}, displayOptions = {}) => {
     const logs = fakeLogs([{ ago: 0, service: 'backend', text }]);
     const cursor = logs.buffer.idOf(logs.buffer.slotAt(0));
     const status =
-      textOf(logs, { filter, cursor, top: cursor, ...changes }, looks)
+      renderLogText(logs, { filter, cursor, top: cursor, ...changes }, displayOptions)
         .split('\n')
         .at(-2) ?? '';
     return /the match .*\S/.exec(status)?.[0] ?? null;
   };
   const json = '{"level":"info","ts":"2026-11-23T21:04:11Z","caller":"raft/raft.go:42","msg":"all is well"}';
-  expect(told(json, 'caller')).toBe('the match is in the raw line: u');
-  expect(told(json, 'well')).toBeNull();
-  expect(told(json, 'caller', {}, { raw: true, stamps: 'none' })).toBeNull();
+  expect(matchHint(json, 'caller')).toBe('the match is in the raw line: u');
+  expect(matchHint(json, 'well')).toBeNull();
+  expect(matchHint(json, 'caller', {}, { raw: true, stamps: 'none' })).toBeNull();
   const long = `${'a lot of words '.repeat(20)}needle`;
-  expect(told(long, 'needle')).toBe('the match is further right: → or w');
-  expect(told(`${'a lot of words '.repeat(200)}needle`, 'needle')).toBe('the match is further right: → or w');
-  expect(told(long, 'needle', {}, { wrap: true })).toBeNull();
-  expect(told(`needle ${long.slice(0, -6)}`, 'needle', { shift: 32 })).toBe('the match is further left: ←');
+  expect(matchHint(long, 'needle')).toBe('the match is further right: → or w');
+  expect(matchHint(`${'a lot of words '.repeat(200)}needle`, 'needle')).toBe('the match is further right: → or w');
+  expect(matchHint(long, 'needle', {}, { wrap: true })).toBeNull();
+  expect(matchHint(`needle ${long.slice(0, -6)}`, 'needle', { shift: 32 })).toBe('the match is further left: ←');
 });
 
 test('a note shows its service and a marker shows none', () => {
-  const text = textOf(fakeLogs(failover));
+  const text = renderLogText(fakeLogs(failover));
   expect(text).toMatch(/21:04:07\.700 patroni2 {2}── restarted ─+ *\n/);
   expect(text).toMatch(/21:04:09\.200 ── marker 21:04:09 ─+ *\n/);
-  expect(textOf(fakeLogs(failover), { services: ['patroni2'] })).toMatch(/21:04:07\.700 ── restarted ─+ *\n/);
+  expect(renderLogText(fakeLogs(failover), { services: ['patroni2'] })).toMatch(/21:04:07\.700 ── restarted ─+ *\n/);
 });
 
 test('the PostgreSQL and Redis line prefixes are shown only in raw mode', () => {
-  const line = (raw: boolean) => textOf(fakeLogs(failover), { services: ['redis1', 'patroni1'] }, { raw }, [200, 50]);
+  const line = (raw: boolean) =>
+    renderLogText(fakeLogs(failover), { services: ['redis1', 'patroni1'] }, { raw }, [200, 50]);
   expect(line(false)).not.toMatch(/pid=|role=/);
   expect(line(true)).toMatch(/7:M 15 Jan 2026 .* Connection with replica/);
   expect(line(true)).toMatch(/UTC \[812\] .*duplicate key/);
@@ -142,7 +143,7 @@ test('the PostgreSQL and Redis line prefixes are shown only in raw mode', () => 
 
 test('a wrapped line drops the spaces at each break', () => {
   const words = Array.from({ length: 40 }, (_, index) => `word${index}`).join('  ');
-  const text = textOf(fakeLogs([{ ago: 0, service: 'backend', text: words }]), {}, { wrap: true });
+  const text = renderLogText(fakeLogs([{ ago: 0, service: 'backend', text: words }]), {}, { wrap: true });
   const rows = text.split('\n').filter((row) => /word\d/.test(row));
   expect(rows.length).toBeGreaterThan(3);
   const indents = rows.slice(1).map((row) => row.search(/word/));
@@ -172,5 +173,5 @@ test('shows how many lines were evicted from the buffer', () => {
     service: 'redis1',
     text: `line ${index}`,
   }));
-  expect(textOf(fakeLogs(lines, { bounds: { lines: 30, bytes: 1000 } }))).toMatch(/ 10–30 of 30 · 20 fell out /);
+  expect(renderLogText(fakeLogs(lines, { bounds: { lines: 30, bytes: 1000 } }))).toMatch(/ 10–30 of 30 · 20 fell out /);
 });

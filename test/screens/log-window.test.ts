@@ -1,35 +1,35 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createBuffer } from '../../source/logs/buffer.ts';
-import { type Level, type LineId, type LogBuffer, levels } from '../../source/logs/types.ts';
-import { pageOf } from '../../source/ui/logs/log-page.ts';
+import { createLogBuffer } from '../../source/logs/buffer.ts';
+import { type LogBuffer, type LogLevel, type LogLineId, logLevels } from '../../source/logs/types.ts';
+import { logPageOf } from '../../source/ui/logs/log-page.ts';
 import { type LogFilter, logWindow } from '../../source/ui/logs/log-window.ts';
 
-type Given = {
+type LineSpec = {
   readonly source: number;
-  readonly level: Level | null;
+  readonly level: LogLevel | null;
   readonly hit: boolean;
   readonly note: boolean;
   readonly height: number;
 };
 
-const given: fc.Arbitrary<Given> = fc.record({
+const lineSpec: fc.Arbitrary<LineSpec> = fc.record({
   source: fc.integer({ min: -1, max: 2 }),
-  level: fc.constantFrom(null, ...levels),
+  level: fc.constantFrom(null, ...logLevels),
   hit: fc.boolean(),
   note: fc.boolean(),
   height: fc.constantFrom(1, 1, 1, 2, 7),
 });
 const filters = fc.record({
   sources: fc.option(fc.uniqueArray(fc.integer({ min: 0, max: 2 }))),
-  levels: fc.option(fc.uniqueArray(fc.constantFrom(...levels))),
+  levels: fc.option(fc.uniqueArray(fc.constantFrom(...logLevels))),
   search: fc.boolean(),
   context: fc.option(fc.integer({ min: 0, max: 3 })),
 });
 
 /** Builds a buffer of lines 10 ms apart that keeps only the newest 20. */
-function filled(lines: readonly Given[]): LogBuffer {
-  const buffer = createBuffer({ lines: 20, bytes: 1_000_000 });
+function bufferOf(lines: readonly LineSpec[]): LogBuffer {
+  const buffer = createLogBuffer({ lines: 20, bytes: 1_000_000 });
   for (const [index, { source, level, hit, note, height }] of lines.entries()) {
     const at = { ms: index * 10, ns: 0 };
     const text = Buffer.from(`${level === null ? '' : `${level.toUpperCase()}: `}${hit ? 'yes' : 'no'} ${height}`);
@@ -73,14 +73,14 @@ function naive(buffer: LogBuffer, { sources, levels: wanted, search, context }: 
 
 const run = (check: (buffer: LogBuffer, wanted: Filters, start: number) => void) =>
   fc.assert(
-    fc.property(fc.array(given, { maxLength: 30 }), filters, fc.nat({ max: 19 }), (lines, wanted, start) => {
-      const buffer = filled(lines);
+    fc.property(fc.array(lineSpec, { maxLength: 30 }), filters, fc.nat({ max: 19 }), (lines, wanted, start) => {
+      const buffer = bufferOf(lines);
       check(buffer, wanted, start);
     }),
     { numRuns: 300 },
   );
 
-const idAt = (buffer: LogBuffer, position: number | undefined): LineId | null =>
+const idAt = (buffer: LogBuffer, position: number | undefined): LogLineId | null =>
   position === undefined ? null : buffer.idOf(buffer.slotAt(position));
 
 test('a walk from any position in either direction agrees with the reference implementation', () => {
@@ -88,14 +88,14 @@ test('a walk from any position in either direction agrees with the reference imp
     const all = naive(buffer, wanted);
     const { walk } = logWindow(buffer, filterOf(buffer, wanted));
     const from = Math.min(start, buffer.size);
-    const met = (direction: 1 | -1) => {
+    const visited = (direction: 1 | -1) => {
       const next = walk(from, direction);
       const positions: number[] = [];
       for (let position = next(); position >= 0; position = next()) positions.push(position);
       return positions;
     };
-    expect(met(1)).toEqual(all.filter((position) => position > from));
-    expect(met(-1)).toEqual(all.filter((position) => position < from).reverse());
+    expect(visited(1)).toEqual(all.filter((position) => position > from));
+    expect(visited(-1)).toEqual(all.filter((position) => position < from).reverse());
   });
 });
 
@@ -117,8 +117,8 @@ test('stepping, first, last, search hits and time lookups use only the lines tha
     if (start >= buffer.size) return;
     const here = idAt(buffer, start) ?? { slot: 0, seq: 0 };
     // A line that is filtered out is replaced by the next shown line.
-    const standing = all.findIndex((position) => position >= start);
-    const index = standing < 0 ? all.length - 1 : standing;
+    const nextShown = all.findIndex((position) => position >= start);
+    const index = nextShown < 0 ? all.length - 1 : nextShown;
     for (const by of [-2, -1, 0, 1, 2]) expect(shown.step(here, by)).toEqual(at(index + by));
     const hits = naive(buffer, { ...wanted, search: false }).filter(
       (position) => wanted.search && isHit(buffer, buffer.slotAt(position)),
@@ -143,38 +143,38 @@ test('stepping, first, last, search hits and time lookups use only the lines tha
 
 test('an evicted line is replaced by the oldest buffered line', () => {
   const line = { source: 0, level: null, hit: true, note: false, height: 1 };
-  const buffer = filled([line]);
-  const fallen = buffer.idOf(buffer.slotAt(0));
+  const buffer = bufferOf([line]);
+  const evicted = buffer.idOf(buffer.slotAt(0));
   for (let index = 1; index <= 25; index += 1) {
     const at = { ms: index, ns: 0 };
     buffer.add({ source: 0, kind: 'out', at, entry: at, text: Buffer.from('yes'), cut: 0 });
   }
   buffer.settle();
   const window = logWindow(buffer, { sources: null, levels: null, matches: () => true, context: null });
-  expect(buffer.holds(fallen)).toBe(false);
-  expect(window.shown.step(fallen, 0)).toEqual(idAt(buffer, 0));
-  expect(window.shown.step(fallen, 1)).toEqual(idAt(buffer, 1));
-  expect(window.shown.hit(fallen, 1)).toEqual(idAt(buffer, 0));
-  expect(window.shown.hit(fallen, -1)).toBeNull();
-  expect(window.shown.ms(fallen)).toBeNull();
+  expect(buffer.holds(evicted)).toBe(false);
+  expect(window.shown.step(evicted, 0)).toEqual(idAt(buffer, 0));
+  expect(window.shown.step(evicted, 1)).toEqual(idAt(buffer, 1));
+  expect(window.shown.hit(evicted, 1)).toEqual(idAt(buffer, 0));
+  expect(window.shown.hit(evicted, -1)).toBeNull();
+  expect(window.shown.ms(evicted)).toBeNull();
 });
 
 test('a page is filled with consecutive lines and contains the cursor, or ends with the newest line', () => {
   const places = fc.record({ cursor: fc.option(fc.nat({ max: 19 })), top: fc.option(fc.nat({ max: 19 })) });
   fc.assert(
     fc.property(
-      fc.array(given, { maxLength: 30 }),
+      fc.array(lineSpec, { maxLength: 30 }),
       filters,
       places,
       fc.integer({ min: 7, max: 16 }),
       (lines, wanted, { cursor, top }, rows) => {
-        const buffer = filled(lines);
+        const buffer = bufferOf(lines);
         const all = naive(buffer, wanted);
         const line = (position: number | null) =>
           position === null || position >= buffer.size ? null : idAt(buffer, position);
         const layer = { cursor: line(cursor), top: line(top) };
         const heightOf = (slot: number) => Number(buffer.text(slot).split(' ').at(-1));
-        const page = pageOf(layer, buffer, logWindow(buffer, filterOf(buffer, wanted)), rows, heightOf);
+        const page = logPageOf(layer, buffer, logWindow(buffer, filterOf(buffer, wanted)), rows, heightOf);
 
         const positions = page.slots.map((slot) => buffer.positionOf(buffer.idOf(slot)) ?? -1);
         const start = all.indexOf(positions[0] ?? -1);
@@ -192,8 +192,8 @@ test('a page is filled with consecutive lines and contains the cursor, or ends w
           expect(positions.at(-1)).toBe(all.at(-1));
           return;
         }
-        const stands = all.find((position) => position >= (cursor ?? 0)) ?? all.at(-1) ?? -1;
-        expect(page.cursor).toBe(buffer.slotAt(stands));
+        const cursorPosition = all.find((position) => position >= (cursor ?? 0)) ?? all.at(-1) ?? -1;
+        expect(page.cursor).toBe(buffer.slotAt(cursorPosition));
         const end = height(page.slots.slice(0, page.slots.indexOf(page.cursor ?? -1) + 1)) - page.above;
         expect(end).toBeLessThanOrEqual(rows);
         expect(end).toBeGreaterThanOrEqual(heightOf(page.cursor ?? -1));
@@ -204,12 +204,12 @@ test('a page is filled with consecutive lines and contains the cursor, or ends w
 });
 
 test('the page does not scroll while the cursor moves within it', () => {
-  const buffer = filled(
+  const buffer = bufferOf(
     Array.from({ length: 20 }, () => ({ source: 0, level: null, hit: false, note: false, height: 1 })),
   );
   const window = logWindow(buffer, { sources: null, levels: null, matches: null, context: null });
   const firstOf = (top: number, cursor: number) => {
-    const page = pageOf({ cursor: idAt(buffer, cursor), top: idAt(buffer, top) }, buffer, window, 5, () => 1);
+    const page = logPageOf({ cursor: idAt(buffer, cursor), top: idAt(buffer, top) }, buffer, window, 5, () => 1);
     return buffer.positionOf(buffer.idOf(page.slots[0] ?? -1));
   };
   expect(firstOf(8, 8)).toBe(8);

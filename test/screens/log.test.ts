@@ -3,8 +3,8 @@ import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
 import { hueOf } from '../../source/text/service-hues.ts';
 import { themeFor } from '../../source/text/theme.ts';
-import { drawn, textOf } from './drawn-log.ts';
-import { type FakeLine, type FakeLogs, failover, fakeLogs, nasty, stackServices } from './fake-logs.ts';
+import { renderLogFrame, renderLogText } from './drawn-log.ts';
+import { type FakeLine, type FakeLogs, failover, fakeLogs, hostileLines, stackServices } from './fake-logs.ts';
 import { openScreen, type TestScreen } from './screen.ts';
 
 const sizes = [
@@ -14,7 +14,7 @@ const sizes = [
 ] as const;
 
 /** Opens the log of the first service, then selects all services. */
-async function opened(logs: FakeLogs, size: readonly [number, number], env = {}): Promise<TestScreen> {
+async function openAllLogs(logs: FakeLogs, size: readonly [number, number], env = {}): Promise<TestScreen> {
   const screen = await openScreen({ size, env, logs });
   screen.type('l');
   await screen.until(/Logs ── etcd1 |Logs -- etcd1 /);
@@ -27,7 +27,7 @@ async function opened(logs: FakeLogs, size: readonly [number, number], env = {})
 
 for (const [columns, rows] of sizes) {
   test(`all services followed, the newest line last, at ${columns}×${rows}`, async () => {
-    const screen = await opened(fakeLogs(failover), [columns, rows]);
+    const screen = await openAllLogs(fakeLogs(failover), [columns, rows]);
     const text = screen.text();
     expect(text).toMatch(/following ─+ \d+–58 of 58/);
     expect(text).toMatch(/21:04:05(\.500)? patroni1 {2}E duplicate key value violates/);
@@ -38,7 +38,7 @@ for (const [columns, rows] of sizes) {
 
   test(`going up stops at the line under the cursor, and what comes is counted, at ${columns}×${rows}`, async () => {
     const logs = fakeLogs(failover);
-    const screen = await opened(logs, [columns, rows]);
+    const screen = await openAllLogs(logs, [columns, rows]);
     screen.type('kkkkk');
     await screen.until(/paused/);
     screen.type(' ');
@@ -54,7 +54,7 @@ for (const [columns, rows] of sizes) {
   });
 
   test(`only what matches, with the lines around it, at ${columns}×${rows}`, async () => {
-    const screen = await opened(fakeLogs(failover), [columns, rows]);
+    const screen = await openAllLogs(fakeLogs(failover), [columns, rows]);
     screen.type('/duplicate|wal stream');
     await screen.until(/3 hits/);
     screen.type('\r');
@@ -66,7 +66,7 @@ for (const [columns, rows] of sizes) {
   });
 
   test(`lines that no terminal should be given as they are, at ${columns}×${rows}`, async () => {
-    const screen = await opened(fakeLogs(nasty), [columns, rows]);
+    const screen = await openAllLogs(fakeLogs(hostileLines), [columns, rows]);
     const text = screen.text();
     expect(text).toMatch(/name {4}value {3}unit/);
     expect(text).toMatch(/E 库存不足 {2}order=\{"id":1204/);
@@ -76,7 +76,7 @@ for (const [columns, rows] of sizes) {
 }
 
 test('long lines can be wrapped or scrolled horizontally', async () => {
-  const screen = await opened(fakeLogs(failover), [80, 24]);
+  const screen = await openAllLogs(fakeLogs(failover), [80, 24]);
   screen.type('w');
   await expect(`${await screen.until(/\n +\(1204, 'cup'\)/)}\n`).toMatchFileSnapshot('log-wrapped-80x24.txt');
   screen.type('w');
@@ -86,7 +86,7 @@ test('long lines can be wrapped or scrolled horizontally', async () => {
 });
 
 test('timestamps cycle through time of day, full date, relative and none', async () => {
-  const screen = await opened(fakeLogs(failover), [120, 40]);
+  const screen = await openAllLogs(fakeLogs(failover), [120, 40]);
   const line = (text: string) => text.split('\n').find((each) => /secondary.*leader \(patroni1\)/.test(each));
   expect(line(screen.text())).toMatch(/^│ {2}21:04:10\.060 patroni3 {4}no action/);
   screen.type('t');
@@ -100,14 +100,14 @@ test('timestamps cycle through time of day, full date, relative and none', async
 });
 
 test('JSON and prefixes are parsed, and a key shows the raw lines', async () => {
-  const screen = await opened(fakeLogs(failover), [120, 40]);
+  const screen = await openAllLogs(fakeLogs(failover), [120, 40]);
   expect(screen.text()).toMatch(/etcd2 {7}lease expired {2}lease-id=694d8a2f1c0b7d11/);
   screen.type('u');
   expect(await screen.until(/"level":"info"/)).toMatch(/etcd2 {7}\{"level":"info","ts":"2026-/);
 });
 
 test('logs are drawn in ASCII when UTF-8 is unavailable', async () => {
-  const screen = await opened(fakeLogs([...failover, ...nasty]), [80, 24], { LANG: 'C' });
+  const screen = await openAllLogs(fakeLogs([...failover, ...hostileLines]), [80, 24], { LANG: 'C' });
   const text = screen.text();
   expect(text).not.toMatch(/[^\x20-\x7e\n]/);
   await expect(`${text}\n`).toMatchFileSnapshot('log-ascii-80x24.txt');
@@ -115,7 +115,7 @@ test('logs are drawn in ASCII when UTF-8 is unavailable', async () => {
 
 test('with NO_COLOR a log has the same text and no colours', async () => {
   const frame = async (env: Record<string, string>) => {
-    const screen = await opened(fakeLogs([...failover, ...nasty]), [120, 40], env);
+    const screen = await openAllLogs(fakeLogs([...failover, ...hostileLines]), [120, 40], env);
     return { text: screen.text(), raw: screen.raw() };
   };
   const [plain, colored] = [await frame({ NO_COLOR: '1' }), await frame({})];
@@ -127,7 +127,7 @@ test('with NO_COLOR a log has the same text and no colours', async () => {
 });
 
 test('a level filter applies to all lines of an entry, and notes are shown at every level', () => {
-  const text = textOf(fakeLogs(failover), { levels: ['error'] });
+  const text = renderLogText(fakeLogs(failover), { levels: ['error'] });
   expect(text).toMatch(/E duplicate key.*\n.*DETAIL:.*\n.*STATEMENT:/);
   expect(text).toMatch(/patroni2 +── killed/);
   expect(text).not.toMatch(/no action|WAL stream/);
@@ -135,35 +135,39 @@ test('a level filter applies to all lines of an entry, and notes are shown at ev
 
 test('the service column is hidden for a single service on a narrow screen', () => {
   const changes = { services: ['backend'] };
-  expect(textOf(fakeLogs(failover), changes)).toMatch(/21:04:03\.989 {3}postgres: writing/);
-  expect(textOf(fakeLogs(failover), changes, {}, [120, 40])).toMatch(/21:04:03\.989 backend {3}postgres: writing/);
+  expect(renderLogText(fakeLogs(failover), changes)).toMatch(/21:04:03\.989 {3}postgres: writing/);
+  expect(renderLogText(fakeLogs(failover), changes, {}, [120, 40])).toMatch(
+    /21:04:03\.989 backend {3}postgres: writing/,
+  );
 });
 
 test('matches are inverted, except on the cursor line, which is itself inverted', () => {
   const logs = fakeLogs(failover);
-  const { shown } = drawn(logs, { filter: 'lock' });
+  const { shown } = renderLogFrame(logs, { filter: 'lock' });
   const last = shown.log?.last() ?? null;
   const cursor = shown.log?.hit(last, -1) ?? null;
-  const lines = drawn(logs, { filter: 'lock', cursor, top: cursor }).lines.filter((line) => line.includes('lock'));
+  const lines = renderLogFrame(logs, { filter: 'lock', cursor, top: cursor }).lines.filter((line) =>
+    line.includes('lock'),
+  );
   expect(lines.some((line) => line.includes('session \x1b[7mlock\x1b[27m'))).toBe(true);
   expect(lines.some((line) => line.includes('with the \x1b[27m\x1b[1mlock\x1b[22m'))).toBe(true);
 });
 
 test('matches are highlighted as soon as their positions are known', () => {
   const slow = fakeLogs(failover, { slow: true });
-  expect(drawn(slow, { filter: 'lock' }).lines.join('\n')).not.toMatch(/\x1b\[7mlock/);
+  expect(renderLogFrame(slow, { filter: 'lock' }).lines.join('\n')).not.toMatch(/\x1b\[7mlock/);
   const { marks } = fakeLogs(failover).finder;
   const known = fakeLogs();
   known.finder.search('lock');
   expect(marks('a lock')).toEqual([]);
   Object.assign(slow.finder, { marks: known.finder.marks });
-  expect(drawn(slow, { filter: 'lock' }).lines.join('\n')).toMatch(/\x1b\[7mlock/);
+  expect(renderLogFrame(slow, { filter: 'lock' }).lines.join('\n')).toMatch(/\x1b\[7mlock/);
 });
 
 const anyText = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 400 }),
   fc.string({ unit: 'grapheme', maxLength: 200 }),
-  fc.constantFrom(...nasty.map(({ text }) => (typeof text === 'string' ? text : text.toString()))),
+  fc.constantFrom(...hostileLines.map(({ text }) => (typeof text === 'string' ? text : text.toString()))),
   fc
     .array(fc.constantFrom('\x1b[31m', '\x1b[0m', '\t', '库', '👩‍👩‍👧', '́', 'a', ' ', '\x1b]0;', '\x07', '\r', '🇩🇪'), {
       maxLength: 60,
@@ -197,8 +201,8 @@ test('for any log content, every row is exactly the terminal width and contains 
       changes,
       looks,
       fc.constantFrom(...sizes),
-      (lines, changed, looked, size) => {
-        const { lines: rows } = drawn(fakeLogs(lines), changed, looked, size);
+      (lines, changed, displayOptions, size) => {
+        const { lines: rows } = renderLogFrame(fakeLogs(lines), changed, displayOptions, size);
         expect(rows.length).toBe(size[1]);
         for (const row of rows) {
           const bare = row.replaceAll(/\x1b\[[\d;]*m/g, '');

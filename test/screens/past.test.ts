@@ -1,8 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { createDoctor } from '../../source/doctor/doctor.ts';
-import { createTravel } from '../../source/monitor/travel.ts';
-import type { Play, Recording, Store, Travel, View } from '../../source/monitor/types.ts';
+import { createTimeTravel } from '../../source/monitor/travel.ts';
+import type {
+  MonitorStore,
+  PlaybackControls,
+  RecordingControls,
+  StackView,
+  TimeTravel,
+} from '../../source/monitor/types.ts';
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { eventOf } from '../helpers/events.ts';
@@ -52,14 +58,14 @@ const events: readonly StackEvent[] = [
 ];
 const incidents = incidentsOf(events);
 
-const latest: View = { ...viewOf(snapshots.at(-1)), events, incidents };
+const latest: StackView = { ...viewOf(snapshots.at(-1)), events, incidents };
 const open = (options: ScreenTestOptions = {}) =>
   openScreen({
     view: latest,
-    travel: (store) => createTravel({ store, past: pastOf(snapshots) }),
+    travel: (store) => createTimeTravel({ store, past: pastOf(snapshots) }),
     ...options,
   });
-const present = (shown: string) => !shown.includes('PAST');
+const isPresent = (shown: string) => !shown.includes('PAST');
 
 describe('frame snapshots of the history view', () => {
   for (const [columns, rows] of [
@@ -102,7 +108,7 @@ test('steps back and forward by seconds, and returns to the present after the ne
   screen.type('..');
   await screen.until(/PAST 21:04:11/);
   screen.type('.');
-  await screen.until(present);
+  await screen.until(isPresent);
 });
 
 test('live updates change only the age shown in the history view, and Esc shows the current state', async () => {
@@ -115,7 +121,7 @@ test('live updates change only the age shown in the history view, and Esc shows 
   const after = await screen.until(/PAST 21:04:05 +−9 s/);
   expect(after.replace('−9 s', '−6 s')).toBe(before);
   screen.type('\x1b');
-  expect(await screen.until(present)).toMatch(/etcd1 +exited/);
+  expect(await screen.until(isPresent)).toMatch(/etcd1 +exited/);
 });
 
 test('jumps by event and by incident, and shows a message when there is none', async () => {
@@ -132,12 +138,12 @@ test('jumps by event and by incident, and shows a message when there is none', a
   const text = await screen.until(/PAST 21:03:51/);
   expect(text).not.toMatch(/there is no event/);
   screen.type(']]');
-  await screen.until(present);
+  await screen.until(isPresent);
 });
 
 test('shows a message when the start of the retained history is reached', async () => {
   const screen = await open({
-    travel: (store) => createTravel({ store, past: pastOf(snapshots.slice(-2)) }),
+    travel: (store) => createTimeTravel({ store, past: pastOf(snapshots.slice(-2)) }),
   });
   screen.type(',,');
   await screen.until(/PAST 21:04:10/);
@@ -151,7 +157,7 @@ test('Enter on an event jumps to its time and closes the list, and on an inciden
   screen.type('kkk\r');
   await screen.until((shown) => /PAST 21:03:51/.test(shown) && !/Events ──/.test(shown));
   screen.type('\x1b');
-  await screen.until(present);
+  await screen.until(isPresent);
   screen.type('vG\r');
   await screen.until((shown) => /PAST 21:04:06/.test(shown) && !/Events ──/.test(shown));
 });
@@ -169,7 +175,7 @@ test('Esc clears the filter first, then leaves the past, then closes the open la
   screen.type('\x1b');
   await screen.until((shown) => !/filter role/.test(shown) && shown.includes('PAST'));
   screen.type('\x1b');
-  await screen.until((shown) => present(shown) && /What others say of it/.test(shown));
+  await screen.until((shown) => isPresent(shown) && /What others say of it/.test(shown));
   screen.type('\x1b');
   await screen.until(/1 ▲ Containers/);
 });
@@ -183,7 +189,7 @@ test('stepping starts from a paused screen, and p in the past returns to the pre
   screen.type(',');
   expect(await screen.until(/PAST 21:04:10 +−31 s/)).not.toMatch(/HELD/);
   screen.type('p');
-  expect(await screen.until(present)).not.toMatch(/HELD/);
+  expect(await screen.until(isPresent)).not.toMatch(/HELD/);
 });
 
 describe('commands that change the stack or need live data are refused in the past', () => {
@@ -233,26 +239,26 @@ test('marked rows stay marked after a visit to the past', async () => {
   screen.type(',');
   await screen.until(/PAST/);
   screen.type('\x1b');
-  await screen.until((shown) => present(shown) && /1 marked/.test(shown));
+  await screen.until((shown) => isPresent(shown) && /1 marked/.test(shown));
 });
 
 describe('R', () => {
   const fakeRecording = (fails?: string) => {
-    let state: ReturnType<Recording['state']> = null;
+    let state: ReturnType<RecordingControls['state']> = null;
     const listeners = new Set<(trouble: string | null) => void>();
-    const tell = (trouble: string | null) => {
+    const notifyListeners = (trouble: string | null) => {
       for (const listener of listeners) listener(trouble);
     };
-    const recording: Recording = {
+    const recording: RecordingControls = {
       async start() {
         if (fails !== undefined) throw new Error(fails);
         state = { path: '/home/me/2026.paws', since: now, bytes: 1_200_000 };
-        tell(null);
+        notifyListeners(null);
         return state.path;
       },
       async stop() {
         state = null;
-        tell(null);
+        notifyListeners(null);
       },
       state: () => state,
       subscribe(listener) {
@@ -262,7 +268,7 @@ describe('R', () => {
     };
     const end = (trouble: string) => {
       state = null;
-      tell(trouble);
+      notifyListeners(trouble);
     };
     return { recording, end };
   };
@@ -292,7 +298,10 @@ describe('R', () => {
 });
 
 describe('a recording', () => {
-  const recorded = (options: ScreenTestOptions = {}, said: { trouble: Play['trouble'] } = { trouble: null }) => {
+  const recorded = (
+    options: ScreenTestOptions = {},
+    playState: { trouble: PlaybackControls['trouble'] } = { trouble: null },
+  ) => {
     let position = { at: at(20), moves: true };
     let speed = 1;
     const play = {
@@ -301,7 +310,7 @@ describe('a recording', () => {
         return speed;
       },
       get trouble() {
-        return said.trouble;
+        return playState.trouble;
       },
       toggle: () => move({ ...position, moves: !position.moves }),
       faster: (by: 1 | -1) => {
@@ -313,7 +322,7 @@ describe('a recording', () => {
     let move = (to: typeof position): void => {
       position = to;
     };
-    const travel = (store: Store): Travel => {
+    const travel = (store: MonitorStore): TimeTravel => {
       let view = store.get();
       move = (to) => {
         position = to;
@@ -404,13 +413,13 @@ describe('a recording', () => {
   }
 
   test('shows a problem with the recording when it opens, and a playback error each time it occurs', async () => {
-    const said = { trouble: { text: 'its last 12 bytes are left out' } };
-    const screen = await recorded({}, said);
+    const playState = { trouble: { text: 'its last 12 bytes are left out' } };
+    const screen = await recorded({}, playState);
     await screen.until(/its last 12 bytes are left out/);
     for (const _ of [1, 2]) {
       screen.type('j');
       await screen.until((shown) => !/its last 12 bytes|it was shortened/.test(shown));
-      said.trouble = { text: 'it was shortened' };
+      playState.trouble = { text: 'it was shortened' };
       screen.type('}');
       await screen.until(/it was shortened/);
     }

@@ -2,20 +2,20 @@ import { Console } from 'node:console';
 import { PassThrough, Writable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import type { Logs } from '../../source/logs/types.ts';
+import type { LogPipeline } from '../../source/logs/types.ts';
 import { createHistory } from '../../source/monitor/history.ts';
-import type { Recording, Store, Travel, View } from '../../source/monitor/types.ts';
+import type { MonitorStore, RecordingControls, StackView, TimeTravel } from '../../source/monitor/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import type { Doctor } from '../../source/systems/kit/check.ts';
 import type { Connections, Consoles } from '../../source/systems/kit/console-types.ts';
 import type { DrillReport, Drills } from '../../source/systems/kit/drills/types.ts';
-import type { Sessions } from '../../source/systems/kit/sessions.ts';
-import type { Actions } from '../../source/systems/kit/types.ts';
+import type { SessionMonitor } from '../../source/systems/kit/sessions.ts';
+import type { ActionController } from '../../source/systems/kit/types.ts';
 import type { Clock } from '../../source/ui/frame/use-view.ts';
 import { runScreen } from '../../source/ui/run.tsx';
-import type { Notify } from '../../source/ui/terminal/notices.ts';
-import { emulator } from '../helpers/emulator.ts';
+import type { NotificationMethod } from '../../source/ui/terminal/notices.ts';
+import { createTerminalEmulator } from '../helpers/emulator.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 // Frames show local time, so fix the time zone.
@@ -26,22 +26,22 @@ const ownConsole = { ...console };
 
 export type ScreenTestOptions = {
   readonly size?: readonly [columns: number, rows: number];
-  readonly view?: View | null;
+  readonly view?: StackView | null;
   readonly env?: Readonly<Record<string, string>>;
   readonly readOnly?: boolean;
   readonly drills?: Drills;
-  readonly logs?: Logs | (() => Promise<Logs>);
-  readonly actions?: Actions;
+  readonly logs?: LogPipeline | (() => Promise<LogPipeline>);
+  readonly actions?: ActionController;
   readonly doctor?: Doctor;
-  readonly sessions?: Sessions;
+  readonly sessions?: SessionMonitor;
   readonly consoles?: Consoles;
   readonly connections?: Connections;
   /** Builds the history navigation on top of the store through which the test publishes views. */
-  readonly travel?: (store: Store) => Travel;
+  readonly travel?: (store: MonitorStore) => TimeTravel;
   readonly frozen?: string;
   readonly reportAt?: (at: number) => DrillReport | null;
-  readonly recording?: Recording;
-  readonly notify?: Notify;
+  readonly recording?: RecordingControls;
+  readonly notify?: NotificationMethod;
 };
 
 /** The UI as a user sees it: real Ink rendered by a terminal emulator, with a fake store and clock. */
@@ -52,7 +52,7 @@ export type TestScreen = {
   until(condition: RegExp | ((text: string) => boolean)): Promise<string>;
   /** Sends raw input bytes, as a terminal would. */
   type(bytes: string): void;
-  show(view: View): void;
+  show(view: StackView): void;
   resize(columns: number, rows: number): Promise<void>;
   /** Advances the clock and runs the timers that are due. */
   pass(ms: number): void;
@@ -72,7 +72,7 @@ export type TestScreen = {
 };
 
 /** Builds the view that the monitor would produce for a snapshot. */
-export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): View {
+export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly StackEvent[] = []): StackView {
   const history = createHistory();
   for (let point = 60; point > 0; point -= 1) history.record(report(snapshot), snapshot.at - point * 5_000);
   history.record(report(snapshot), snapshot.at);
@@ -81,7 +81,7 @@ export function viewOf(snapshot: Snapshot = healthySnapshot(), events: readonly 
 
 export async function openScreen(options: ScreenTestOptions = {}): Promise<TestScreen> {
   const [columns, rows] = options.size ?? [120, 40];
-  const terminal = emulator(columns, rows);
+  const terminal = createTerminalEmulator(columns, rows);
   const watchers = new Set<() => void>();
   let written = '';
   const stdout = new Writable({
@@ -90,7 +90,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
       // Translate newlines, as a terminal's line discipline does (ONLCR).
       terminal.write(chunk.toString().replaceAll('\n', '\r\n'), () => {
         done();
-        for (const look of watchers) look();
+        for (const check of watchers) check();
       });
     },
   });
@@ -106,10 +106,10 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     stdin.write(data);
     replies += 1;
   });
-  let said = '';
+  let stderrText = '';
   const stderr = new Writable({
     write(chunk: Buffer, _encoding, done) {
-      said += chunk.toString();
+      stderrText += chunk.toString();
       done();
     },
   });
@@ -120,7 +120,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
   const time = testClock(view?.snapshot.at ?? now);
   const started = Promise.withResolvers<void>();
 
-  const store: Store = {
+  const store: MonitorStore = {
     get: () => view,
     subscribe(listener) {
       listeners.add(listener);
@@ -164,19 +164,19 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
   };
   const until: TestScreen['until'] = (condition) =>
     new Promise((resolve, reject) => {
-      const look = () => {
+      const check = () => {
         const shown = terminal.text();
         if (!(typeof condition === 'function' ? condition(shown) : condition.test(shown))) return;
         clearTimeout(timer);
-        watchers.delete(look);
+        watchers.delete(check);
         resolve(shown);
       };
       const timer = setTimeout(() => {
-        watchers.delete(look);
+        watchers.delete(check);
         reject(new Error(`not on screen: ${condition}\n${terminal.text()}`));
       }, 10_000);
-      watchers.add(look);
-      look();
+      watchers.add(check);
+      check();
     });
 
   onTestFinished(async () => {
@@ -187,7 +187,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     Object.assign(console, ownConsole); // Ink restores it incorrectly if two screens were open at once
   });
   await Promise.race([started.promise, ended]);
-  if (calls.firstFrame === 0) throw new Error(`the screen did not open: ${said}`);
+  if (calls.firstFrame === 0) throw new Error(`the screen did not open: ${stderrText}`);
   await until((shown) => shown.trim() !== '');
   return {
     text,
@@ -213,7 +213,7 @@ export async function openScreen(options: ScreenTestOptions = {}): Promise<TestS
     stdout,
     calls,
     leftovers: terminal.leftovers,
-    errors: () => said,
+    errors: () => stderrText,
   };
 }
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { createStore } from '../../source/monitor/store.ts';
-import { inPlace } from '../../source/sessions/order.ts';
-import type { SessionRow, SessionsSeen } from '../../source/systems/kit/sessions.ts';
+import { toBlockingTree } from '../../source/sessions/order.ts';
+import type { SessionRow, SessionsState } from '../../source/systems/kit/sessions.ts';
 import { session } from '../sessions/session.ts';
 import { action, fakeActions } from './fake-actions.ts';
 import { openScreen } from './screen.ts';
 
-const queue = inPlace([
+const queue = toBlockingTree([
   session('812', {
     state: 'idle in transaction',
     sinceMs: 252_000,
@@ -30,8 +30,8 @@ const queue = inPlace([
   session('700', { state: 'idle', sinceMs: 3_600_000, query: 'commit' }),
 ]);
 
-function fake(seen: SessionsSeen | null) {
-  const latest = createStore<SessionsSeen>();
+function fakeSessions(state: SessionsState | null) {
+  const latest = createStore<SessionsState>();
   let watching = 0;
   return {
     sessions: {
@@ -40,7 +40,7 @@ function fake(seen: SessionsSeen | null) {
       explain: () => Promise.reject(new Error('it has left')),
       watch() {
         watching += 1;
-        if (seen !== null) setImmediate(() => latest.publish(seen));
+        if (state !== null) setImmediate(() => latest.publish(state));
         return () => {
           watching -= 1;
         };
@@ -56,7 +56,7 @@ for (const [columns, rows] of [
   [60, 15],
 ] as const) {
   test(`sessions: who holds up whom, at ${columns}×${rows}`, async () => {
-    const { sessions } = fake({ rows: queue, unread: [] });
+    const { sessions } = fakeSessions({ rows: queue, unread: [] });
     const screen = await openScreen({ size: [columns, rows], sessions });
     screen.type('Q');
     const text = await screen.until(/3 held up/);
@@ -67,7 +67,7 @@ for (const [columns, rows] of [
 }
 
 test('sessions are polled only while visible, and the selection follows its session', async () => {
-  const { sessions, watching } = fake({ rows: queue, unread: [] });
+  const { sessions, watching } = fakeSessions({ rows: queue, unread: [] });
   const screen = await openScreen({ sessions });
   expect(watching()).toBe(0);
   screen.type('Q');
@@ -99,7 +99,7 @@ const endSession = action({
 });
 
 test('x previews ending the selected session and asks for confirmation', async () => {
-  const { sessions, watching } = fake({ rows: queue, unread: [] });
+  const { sessions, watching } = fakeSessions({ rows: queue, unread: [] });
   const actions = fakeActions();
   const screen = await openScreen({ sessions, actions: { ...actions, list: () => [endSession] } });
   screen.type('Q');
@@ -112,7 +112,7 @@ test('x previews ending the selected session and asks for confirmation', async (
 });
 
 test('sorting flattens the tree, a filter shows only blockers, and a session can be opened and explained', async () => {
-  const screen = await openScreen({ sessions: fake({ rows: queue, unread: [] }).sessions });
+  const screen = await openScreen({ sessions: fakeSessions({ rows: queue, unread: [] }).sessions });
   screen.type('Q');
   await screen.until(/3 held up/);
   screen.type('s');

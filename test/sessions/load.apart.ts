@@ -5,16 +5,16 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { whatHolds } from '../../source/systems/patroni/ask/postgres-held.ts';
+import { findSessionBlockers } from '../../source/systems/patroni/ask/postgres-held.ts';
 import { statusQuery } from '../../source/systems/patroni/ask/postgres-query.ts';
 import { cpuMeter } from '../bench/processes.ts';
 import { quantile } from '../bench/quantile.ts';
-import { etcdService, lastingStack, patroniFile } from '../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../helpers/foreign-stack.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 const project = 'crowd';
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:${etcdService}
   db:
@@ -116,12 +116,12 @@ test('finds the oldest open transaction that blocks vacuum', async () => {
   const url = await databaseUrl();
   await (await connect(url, 'harmless')).query('begin');
   await (await connect(url, 'forgetful')).query('begin isolation level repeatable read; select pg_sleep(0.2)');
-  const asking = await connect(url, 'paws-top');
-  const client = { query: async (text: string | pg.QueryConfig) => (await asking.query(text)).rows };
+  const monitorClient = await connect(url, 'paws-top');
+  const client = { query: async (text: string | pg.QueryConfig) => (await monitorClient.query(text)).rows };
   const [row] = await client.query(statusQuery);
   expect(row.oldest_ms).toBeGreaterThan(200);
-  expect(await whatHolds(client, row, 5_000)).toEqual({});
-  const later = await whatHolds(client, { ...row, oldest_ms: 900_000 }, 5_000);
+  expect(await findSessionBlockers(client, row, 5_000)).toEqual({});
+  const later = await findSessionBlockers(client, { ...row, oldest_ms: 900_000 }, 5_000);
   expect(later?.old).toMatchObject({ application: 'forgetful', state: 'idle in transaction' });
 });
 
@@ -163,8 +163,8 @@ test('with 500 sessions, reports the client that uses them, stays under 5 % of a
   );
   await root.query('commit');
   await Promise.all(waiting);
-  within(msASecond, 50);
-  within(p99, 50);
+  expectWithinMs(msASecond, 50);
+  expectWithinMs(p99, 50);
 }, 240_000);
 
 test('shows the Redis slow log, rejected commands and evictions, with names escaped and passwords redacted', async () => {
@@ -213,7 +213,7 @@ test('finds the largest of a million keys while adding less than 1 ms to Redis l
   };
   const scans = async () => /cmdstat_scan:calls=(\d+)/.exec(await redis.info('commandstats'))?.[1];
   const terminal = await watch();
-  const calm = await latency();
+  const idleLatency = await latency();
   const begunAt = terminal.press('←');
   const during = await latency();
   terminal.press('Space');
@@ -226,7 +226,7 @@ test('finds the largest of a million keys while adding less than 1 ms to Redis l
   const tookMs = (await terminal.waitFor(/Largest keys ── of all 1 000 /, 200_000)) - begunAt - pausedMs;
   expect(terminal.screen()).toMatch(/SIZE │\n.*db0 +string +0xfffe .*\n.*db3 +list +jobs .*\n.*db0 +string +<b>&kkk/);
   process.stdout.write(
-    `a million keys: ${Math.round(tookMs / 1_000)} s; latency ${calm} ms before, ${during} ms meanwhile\n`,
+    `a million keys: ${Math.round(tookMs / 1_000)} s; latency ${idleLatency} ms before, ${during} ms meanwhile\n`,
   );
-  within(during - calm, 1);
+  expectWithinMs(during - idleLatency, 1);
 }, 300_000);

@@ -1,10 +1,12 @@
 import { expect, test } from 'vitest';
-import { inPlace } from '../../source/sessions/order.ts';
-import { keyOf, type SessionRow } from '../../source/systems/kit/sessions.ts';
+import { toBlockingTree } from '../../source/sessions/order.ts';
+import { type SessionRow, sessionKeyOf } from '../../source/systems/kit/sessions.ts';
 import { session } from './session.ts';
 
 const drawn = (rows: readonly SessionRow[]) =>
-  inPlace(rows).map(({ id, depth, holdsUp }) => `${'  '.repeat(depth)}${id}${holdsUp === 0 ? '' : ` (${holdsUp})`}`);
+  toBlockingTree(rows).map(
+    ({ id, depth, holdsUp }) => `${'  '.repeat(depth)}${id}${holdsUp === 0 ? '' : ` (${holdsUp})`}`,
+  );
 
 test('lock waiters are nested under the holder in queue order, followed by active, idle-in-transaction and idle sessions', () => {
   const rows = [
@@ -34,6 +36,10 @@ test('two deadlocked sessions and a third waiting behind them are each listed on
 });
 
 test('the same pid on another member is a different session', () => {
-  const other = { ...session('1'), member: 'patroni3', key: keyOf({ system: 'patroni', member: 'patroni3' }, '1') };
+  const other = {
+    ...session('1'),
+    member: 'patroni3',
+    key: sessionKeyOf({ system: 'patroni', member: 'patroni3' }, '1'),
+  };
   expect(drawn([session('1'), other, session('2', { blockedBy: ['1'] })])).toEqual(['1 (1)', '  2', '1']);
 });

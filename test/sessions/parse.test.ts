@@ -30,7 +30,7 @@ test('parses Redis clients and omits replicas, Sentinels and paws-top itself', (
 
 test('passwords in the slow log are redacted', () => {
   const commands = ['auth app hush', 'config set requirepass hush', 'acl setuser app >hush', 'keys *'];
-  const entries = parseSlowLog(commands.map((words, id) => [id, 1, 12_000, words.split(' '), '172.20.0.9:5', '']));
+  const entries = parseSlowLog(commands.map((text, id) => [id, 1, 12_000, text.split(' '), '172.20.0.9:5', '']));
   expect(entries.map(({ command }) => command)).toEqual([
     'auth … …',
     'config set requirepass …',

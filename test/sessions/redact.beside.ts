@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { toProblem } from '../../source/base/errors.ts';
 import type { Access } from '../../source/engine/types.ts';
 import type { Session } from '../../source/systems/kit/sessions.ts';
-import { explain, wholeQuery } from '../../source/systems/patroni/clients/explain.ts';
+import { explainSessionQuery, fetchFullQuery } from '../../source/systems/patroni/clients/explain.ts';
 import { openSessionsProbe } from '../../source/systems/patroni/clients/sessions.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../helpers/postgres-server.ts';
 
@@ -41,8 +41,10 @@ test.each([
   const probe = openSessionsProbe(access, 10_000);
   const sessions = await probe.ask().finally(() => probe.close());
   const session = sessions.find(({ application }) => application === 'shop') as Session;
-  const planned = await explain(access, session).catch((error: unknown) => Object.values(toProblem(error)).join());
+  const planned = await explainSessionQuery(access, session).catch((error: unknown) =>
+    Object.values(toProblem(error)).join(),
+  );
   expect(session.query).toContain("'…'");
   expect(planned).toContain(plan);
-  expect([session.query, await wholeQuery(access, session), planned].join()).not.toContain('hunter2');
+  expect([session.query, await fetchFullQuery(access, session), planned].join()).not.toContain('hunter2');
 });

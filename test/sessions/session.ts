@@ -1,4 +1,4 @@
-import { keyOf, type SessionRow } from '../../source/systems/kit/sessions.ts';
+import { type SessionRow, sessionKeyOf } from '../../source/systems/kit/sessions.ts';
 
 /** Builds an active session on patroni2. */
 export function session(id: string, parts: Partial<SessionRow> = {}): SessionRow {
@@ -9,7 +9,7 @@ export function session(id: string, parts: Partial<SessionRow> = {}): SessionRow
     role: 'leader',
     port: 50_000,
     ageMs: 3_600_000,
-    key: keyOf(member, id),
+    key: sessionKeyOf(member, id),
     id,
     user: 'app',
     database: 'shop',

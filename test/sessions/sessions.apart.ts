@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { etcdService, lastingStack, patroniFile } from '../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../helpers/foreign-stack.ts';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 
 const project = 'queue';
@@ -12,7 +12,7 @@ const client = (name: string, sql: string) => `
 const waitsFor = (application: string): string =>
   `until psql -Atc \\"select 1 from pg_stat_activity where application_name = '${application}' and (state = 'idle in transaction' and query like 'select%' or wait_event_type = 'Lock')\\" | grep -q 1; do sleep 0.1; done`;
 
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:${etcdService}
   db:

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../source/base/errors.ts';
 import type { Access } from '../../source/engine/types.ts';
 import { createSessions } from '../../source/sessions/sessions.ts';
-import type { Sessions, SessionsSeen } from '../../source/systems/kit/sessions.ts';
+import type { SessionMonitor, SessionsState } from '../../source/systems/kit/sessions.ts';
 import { startRedis } from '../systems/fake-redis.ts';
 import { accessTo, startServer } from '../systems/fake-server.ts';
 
@@ -22,21 +22,21 @@ const named = (name: string, { port }: { readonly port: number }): Access => {
 };
 
 /** Resolves with the next published state that satisfies the predicate. */
-const until = ({ latest }: Sessions, isSo: (seen: SessionsSeen) => boolean): Promise<SessionsSeen> =>
+const until = ({ latest }: SessionMonitor, predicate: (state: SessionsState) => boolean): Promise<SessionsState> =>
   new Promise((resolve) => {
     const unsubscribe = latest.subscribe(() => {
-      const seen = latest.get();
-      if (seen === null || !isSo(seen)) return;
+      const state = latest.get();
+      if (state === null || !predicate(state)) return;
       unsubscribe();
-      resolve(seen);
+      resolve(state);
     });
   });
 
 test('a hung member and one with too many clients are reported, and the sessions of the others are still listed', async () => {
   const hung = await startServer(() => undefined);
   const crowded = await redisWith(5_000);
-  const well = await redisWith(1);
-  const access = [named('hung', hung), named('crowded', crowded), named('well', well)];
+  const healthy = await redisWith(1);
+  const access = [named('hung', hung), named('crowded', crowded), named('well', healthy)];
   const sessions = createSessions({ survey: async () => ({ access, containers: [], engine }), report: () => null });
   onTestFinished(sessions.watch());
   const { rows, unread } = await until(sessions, () => true);
@@ -51,10 +51,10 @@ test('when the last watcher leaves, no connection stays open', async () => {
   const redis = await redisWith(1);
   const survey = async () => ({ access: [named('redis1', redis)], containers: [], engine });
   const sessions = createSessions({ survey, report: () => null });
-  const leave = sessions.watch();
+  const stopWatching = sessions.watch();
   await until(sessions, ({ rows }) => rows.length === 1);
   expect(redis.open()).toBe(1);
-  leave();
+  stopWatching();
   await vi.waitFor(() => expect(redis.open()).toBe(0));
 });
 

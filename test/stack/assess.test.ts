@@ -7,7 +7,7 @@ const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot
 const adding =
   (...boxes: Snapshot['containers'][number][]): h.Modifier =>
   (snapshot) => ({ ...snapshot, containers: [...snapshot.containers, ...boxes] });
-const everybody = (change: (member: string) => h.Modifier): h.Modifier[] =>
+const forAllMembers = (change: (member: string) => h.Modifier): h.Modifier[] =>
   h.healthySnapshot().containers.map((box) => change(box.service ?? ''));
 
 describe('the overall verdict', () => {
@@ -60,20 +60,20 @@ describe('the overall verdict', () => {
   });
 
   test('an unhealthy member is reported by its system only, not also as a container', () => {
-    for (const trouble of [
+    for (const problem of [
       h.stopped('redis2'),
       h.paused('redis2'),
       h.missing('redis2'),
-      h.containing('redis2', { health: 'unhealthy' }),
+      h.withContainerFields('redis2', { health: 'unhealthy' }),
     ]) {
-      const { reasons } = assess(trouble).verdict;
+      const { reasons } = assess(problem).verdict;
       expect(reasons.map((reason) => [reason.system, reason.member])).toEqual([['redis', 'redis2']]);
     }
   });
 
   test('a starting stack is unknown, with one reason for each system', () => {
     const { verdict } = report(
-      h.having(h.healthySnapshot({ profile: 'minimal' }), ...everybody((member) => h.starting(member))),
+      h.having(h.healthySnapshot({ profile: 'minimal' }), ...forAllMembers((member) => h.starting(member))),
     );
     expect(verdict.level).toBe('unknown');
     expect(verdict.reasons.map((reason) => reason.text)).toEqual([
@@ -84,9 +84,15 @@ describe('the overall verdict', () => {
   });
 
   test('a restarted member counts as starting, regardless of its probe results before the restart', () => {
-    const again = [h.refusing('redis2'), h.containing('redis2', { health: 'starting', startedAt: h.now - 20 })];
+    const again = [
+      h.refusing('redis2'),
+      h.withContainerFields('redis2', { health: 'starting', startedAt: h.now - 20 }),
+    ];
     expect(assess(...again).verdict.reasons.map((reason) => reason.text)).toEqual(['redis2 is starting']);
-    const since = [h.refusing('redis2'), h.containing('redis2', { health: 'starting', startedAt: h.now - 9000 })];
+    const since = [
+      h.refusing('redis2'),
+      h.withContainerFields('redis2', { health: 'starting', startedAt: h.now - 9000 }),
+    ];
     expect(assess(...since).verdict.reasons[0]?.text).toMatch(/^redis2 \(replica\) refuses connections/);
   });
 
@@ -194,15 +200,19 @@ describe('the engine', () => {
 describe('containers', () => {
   const backend: [string, h.Modifier, RegExp | null][] = [
     ['stopped', h.stopped('backend', 0), /^backend is stopped \(exit 0\)$/],
-    ['unhealthy', h.containing('backend', { health: 'unhealthy' }), /^backend runs, but its health check fails$/],
-    ['starting', h.containing('backend', { health: 'starting' }), /^backend is starting$/],
+    [
+      'unhealthy',
+      h.withContainerFields('backend', { health: 'unhealthy' }),
+      /^backend runs, but its health check fails$/,
+    ],
+    ['starting', h.withContainerFields('backend', { health: 'starting' }), /^backend is starting$/],
     [
       'restarting',
-      h.containing('backend', { state: 'restarting', exitCode: 1 }),
+      h.withContainerFields('backend', { state: 'restarting', exitCode: 1 }),
       /^backend keeps restarting \(exit 1\)$/,
     ],
     ['missing', h.missing('backend'), /^backend is missing/],
-    ['healthy', h.containing('backend', {}), null],
+    ['healthy', h.withContainerFields('backend', {}), null],
   ];
   test.each(backend)('reports the right reason when the backend is %s', (_, modifier, text) => {
     const { reasons } = assess(modifier).verdict;

@@ -3,28 +3,28 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
-import { incidentText } from '../../source/stack/incident-text.ts';
+import { formatIncident } from '../../source/stack/incident-text.ts';
 import type { Incident } from '../../source/stack/incidents.ts';
 import type { DrillReport, Phases } from '../../source/systems/kit/drills/types.ts';
-import { callOutsider, longestGap } from '../drills/outsider.ts';
-import { drilled, leftovers, resultOf } from '../helpers/drill.ts';
-import { openServed, soFar, startRecording } from '../helpers/recorded.ts';
+import { longestGap, startIndependentClient } from '../drills/outsider.ts';
+import { findDrillLeftovers, resultOf, runDrillWithReport } from '../helpers/drill.ts';
+import { openVerifiedRecording, readRecordingSoFar, startRecording } from '../helpers/recorded.ts';
 import { ensureStack, eventually, okReport } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
 /** Allowed difference in ms. The drill and the observers measure independently, each only as precisely as it polls. */
-const agreeMs = 250;
+const toleranceMs = 250;
 
 // Kills every leader while all observers are running, and checks that their accounts agree.
 test('killing all leaders at once is measured, recorded, reported as incidents, confirmed by an external client and healed', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'paws-top-cascade-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const recorder = await startRecording();
-  const outsider = await callOutsider();
+  const outsider = await startIndependentClient();
   onTestFinished(() => outsider.remove());
-  const run = await drilled('cascade', '--junit', join(folder, 'x.xml'), '--html', join(folder, 'x.html'));
+  const run = await runDrillWithReport('cascade', '--junit', join(folder, 'x.xml'), '--html', join(folder, 'x.html'));
   const after = await okReport();
   const acks = await outsider.stop();
   const { report } = run;
@@ -37,28 +37,28 @@ test('killing all leaders at once is measured, recorded, reported as incidents, 
   const former = after.redis?.members.find(({ name }) => name === redis.leaderBefore);
   expect(former).toMatchObject({ role: 'slave', link: 'up' });
 
-  const seen = longestGap(acks, Date.parse(report.injectedAt ?? ''));
-  process.stdout.write(`outage by the report ${patroni.outageMs} ms, by the outsider ${seen} ms\n`);
-  within(Math.abs(seen - (patroni.outageMs ?? 0)), agreeMs);
+  const outsiderGapMs = longestGap(acks, Date.parse(report.injectedAt ?? ''));
+  process.stdout.write(`outage by the report ${patroni.outageMs} ms, by the outsider ${outsiderGapMs} ms\n`);
+  expectWithinMs(Math.abs(outsiderGapMs - (patroni.outageMs ?? 0)), toleranceMs);
 
   await eventually(() => recorder.served().at(-1)?.report.verdict.level === 'ok' || null, 10_000);
   await eventually(() => {
-    const { drills, events } = soFar(recorder.file);
+    const { drills, events } = readRecordingSoFar(recorder.file);
     return (drills.length > 0 && events.some(({ text }) => text.startsWith('drill cascade passed'))) || null;
   }, 10_000);
   await recorder.kill();
-  const { recording } = openServed(recorder);
+  const { recording } = openVerifiedRecording(recorder);
   expect(recording.drills).toEqual([report]);
   expectIncidents(recording.incidents, report);
   await expectFiles(folder, report);
-  expect(await leftovers()).toEqual([]);
+  expect(await findDrillLeftovers()).toEqual([]);
 }, 240_000);
 
 function expectMeasured(report: DrillReport): void {
   expect(report.systems.map(({ system }) => system).sort()).toEqual(['etcd', 'patroni', 'redis']);
   for (const result of report.systems) {
     const { system, phases, targetMs, predicted, asPredicted, writes, lostWrites, leaderBefore, leaderAfter } = result;
-    within(phases.writableMs, targetMs);
+    expectWithinMs(phases.writableMs, targetMs);
     const inside = Number(phases.writableMs) >= predicted.minMs && Number(phases.writableMs) <= predicted.maxMs;
     expect([system, asPredicted]).toEqual([system, inside]);
     expect(leaderAfter).not.toBe(leaderBefore);
@@ -86,23 +86,23 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport): v
     const victim = killed.find((name) => name.startsWith(system)) ?? '';
     expect(cause).toEqual({ text: `${victim} killed`, by: 'drill cascade' });
     expect(affected).toContain(victim);
-    expect(incidentText(incident)).toMatch(
+    expect(formatIncident(incident)).toMatch(
       /^\w+ killed by drill cascade → [\d.]+ (s|ms) without a [\w ]+( → no acknowledged write lost)? → redundant after (\d+ min )?[\d.]+ s$/,
     );
     expect(incident.outageMs).toBe(incident.phases.writableMs);
     expect(incident.lostMs).toBe(system === 'etcd' ? undefined : 0); // measured by the heartbeat
     const { phases } = resultOf(report, system as 'etcd' | 'patroni' | 'redis');
-    const differences = apart(incident, phases, from - injectedAt);
+    const differences = phaseDifferences(incident, phases, from - injectedAt);
     process.stdout.write(`${system}: from ${from - injectedAt} ms, ${JSON.stringify(differences)}\n`);
     for (const [phase, difference] of [...Object.entries(differences), ['from', from - injectedAt] as const]) {
       expect(difference, `${system} ${phase}`).toBeTypeOf('number');
-      within(Math.abs(difference), agreeMs);
+      expectWithinMs(Math.abs(difference), toleranceMs);
     }
   }
 }
 
 /** Returns how much later each incident phase is than the drill's, both measured from the injection, in ms. */
-function apart({ phases }: Incident, drill: Phases, offset: number): Readonly<Record<string, number>> {
+function phaseDifferences({ phases }: Incident, drill: Phases, offset: number): Readonly<Record<string, number>> {
   const keys = ['detectedMs', 'electedMs', 'writableMs', 'redundantMs'] as const;
   return Object.fromEntries(keys.map((key) => [key, Math.round(Number(phases[key]) + offset - Number(drill[key]))]));
 }

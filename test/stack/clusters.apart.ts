@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { lastingStack } from '../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../helpers/foreign-stack.ts';
 
 // Several clusters of each system in one project. Each has its own verdict, and a drill targets it by name.
 
@@ -13,7 +13,7 @@ const watched = ['cart', 'jobs'].map((name) => `sentinel monitor ${name} ${name}
 const watcher = (name: string) =>
   `${name}: { <<: *redis, depends_on: [cart1, jobs1], command: [bash, -c, "until redis-cli -h cart1 ping && redis-cli -h jobs1 ping; do :; done; printf 'port 26379\\nsentinel resolve-hostnames yes\\n${watched}\\nsentinel down-after-milliseconds cart 2000\\n' > /tmp/s.conf; exec redis-server /tmp/s.conf --sentinel"] }`;
 
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 x-pg: &pg
   image: paws-top/patroni

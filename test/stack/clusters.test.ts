@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
 import { connectionStrings } from '../../source/actions/connections.ts';
-import { operated } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operated.ts';
 import { report } from '../../source/stack/assess.ts';
-import { onlyCluster, whichCluster } from '../../source/stack/clusters.ts';
+import { ambiguousClusterMessage, narrowSnapshotToCluster } from '../../source/stack/clusters.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
-import { signOf } from '../../source/stack/incident-signs.ts';
+import { incidentSignalOf } from '../../source/stack/incident-signs.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { having, stopped } from '../helpers/situations.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
-const one = healthySnapshot();
+const singleCluster = healthySnapshot();
 const renamed = <T>(value: T): T =>
   JSON.parse(JSON.stringify(value).replaceAll('patroni', 'users').replaceAll('"scope":"paws"', '"scope":"users"'));
 /** Builds a stack with two Patroni clusters: that of `first`, and that of `second` renamed to "users". */
-const two = (first: Snapshot = one, second: Snapshot = one): Snapshot => ({
+const twoClusters = (first: Snapshot = singleCluster, second: Snapshot = singleCluster): Snapshot => ({
   ...first,
   containers: [
     ...first.containers,
@@ -26,11 +26,13 @@ const two = (first: Snapshot = one, second: Snapshot = one): Snapshot => ({
 });
 
 test('each cluster has its own report, and a reason names the cluster that it is about', () => {
-  const well = report(two());
-  expect(well.verdict).toEqual({ level: 'ok', reasons: [] });
-  expect(well.clusters?.map(({ system, name }) => `${system} ${name}`)).toEqual(['patroni paws', 'patroni users']);
-  expect(well.patroni).toEqual(report(one).patroni);
-  const lost = report(two(one, having(one, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))));
+  const healthy = report(twoClusters());
+  expect(healthy.verdict).toEqual({ level: 'ok', reasons: [] });
+  expect(healthy.clusters?.map(({ system, name }) => `${system} ${name}`)).toEqual(['patroni paws', 'patroni users']);
+  expect(healthy.patroni).toEqual(report(singleCluster).patroni);
+  const lost = report(
+    twoClusters(singleCluster, having(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))),
+  );
   expect(lost.clusters?.map(({ verdict }) => verdict)).toEqual(['ok', 'down']);
   expect(lost.verdict.reasons).toContainEqual(
     expect.objectContaining({ cluster: 'users', text: 'users: no database: none of its members runs' }),
@@ -38,36 +40,38 @@ test('each cluster has its own report, and a reason names the cluster that it is
 });
 
 test('selecting one cluster gives a report as if the others did not exist', () => {
-  const users = report(onlyCluster(two(), 'users') ?? two());
+  const users = report(narrowSnapshotToCluster(twoClusters(), 'users') ?? twoClusters());
   expect(users.clusters).toBeUndefined();
   expect(users.patroni?.members.map(({ name }) => name)).toEqual(['users1', 'users2', 'users3']);
   expect(users.containers.filter(({ role }) => role === 'patroni')).toHaveLength(3);
-  expect(users.etcd).toEqual(report(one).etcd);
-  expect(onlyCluster(two(), 'nobody')).toBeNull();
+  expect(users.etcd).toEqual(report(singleCluster).etcd);
+  expect(narrowSnapshotToCluster(twoClusters(), 'nobody')).toBeNull();
 });
 
 test('selecting a cluster by name still works when it is the only one left', () => {
-  const patroni = report(onlyCluster(one, 'paws') ?? two()).patroni;
-  expect(patroni).toEqual(report(one).patroni);
-  expect(onlyCluster(one, 'paws-redis-master')?.redis).toEqual(one.redis);
-  expect(onlyCluster(one, 'etcd1')?.etcd).toEqual(one.etcd);
-  expect(onlyCluster(one, '')).toBeNull();
+  const patroni = report(narrowSnapshotToCluster(singleCluster, 'paws') ?? twoClusters()).patroni;
+  expect(patroni).toEqual(report(singleCluster).patroni);
+  expect(narrowSnapshotToCluster(singleCluster, 'paws-redis-master')?.redis).toEqual(singleCluster.redis);
+  expect(narrowSnapshotToCluster(singleCluster, 'etcd1')?.etcd).toEqual(singleCluster.etcd);
+  expect(narrowSnapshotToCluster(singleCluster, '')).toBeNull();
 });
 
 test('timeline events name the cluster that lost its leader and leave the other cluster unaffected', () => {
-  const before = eventsBetween(null, report(two()), 0).known;
-  const after = report(two(one, having(one, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))));
+  const before = eventsBetween(null, report(twoClusters()), 0).known;
+  const after = report(
+    twoClusters(singleCluster, having(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))),
+  );
   const events = eventsBetween(before, after, 1).events;
   const leader = events.find(({ text }) => text === 'users: no leader');
   expect(leader?.fact).toEqual({ topic: 'patroni.leader@users', value: null });
   expect(events.some(({ fact }) => fact?.topic === 'patroni.leader')).toBe(false);
   const writes = events.find(({ fact }) => fact?.topic === 'patroni.writable@users');
   for (const topic of [writes?.fact?.topic, 'patroni.writable@users@dc1'])
-    expect(signOf({ ...writes, id: 1, seenAt: 1, fact: { topic, value: 'no' } } as never).taken).toBe(false);
+    expect(incidentSignalOf({ ...writes, id: 1, seenAt: 1, fact: { topic, value: 'no' } } as never).taken).toBe(false);
 });
 
 test('a connection string lists the members of only one cluster', async () => {
-  const access = (two().patroni ?? []).map(({ name, container, aliases }, index) => ({
+  const access = (twoClusters().patroni ?? []).map(({ name, container, aliases }, index) => ({
     member: { name, container, aliases, system: 'patroni' as const },
     endpoint: null,
     credentials: { username: null, password: null },
@@ -78,7 +82,7 @@ test('a connection string lists the members of only one cluster', async () => {
       database: 'shop',
     },
   }));
-  const strings = connectionStrings(await operated(), { access, containers: [] }, report(two()));
+  const strings = connectionStrings(await loadOperableSystems(), { access, containers: [] }, report(twoClusters()));
   const writes = strings.filter(({ title }) => title.endsWith('psql, libpq: writes'));
   expect(writes.map(({ title, shown }) => `${title} ${/@([^/]+)/.exec(shown)?.[1]}`)).toEqual([
     'paws · psql, libpq: writes 127.0.0.1:5000,127.0.0.1:5001,127.0.0.1:5002',
@@ -87,22 +91,25 @@ test('a connection string lists the members of only one cluster', async () => {
 });
 
 test('a failing heartbeat in one cluster does not affect the other clusters', () => {
-  const leader = report(one).patroni?.leader ?? '';
-  const since = one.at - 60_000;
-  const { clusters } = report({ ...two(), heartbeat: { patroni: { member: leader, since, why: null } } });
+  const leader = report(singleCluster).patroni?.leader ?? '';
+  const since = singleCluster.at - 60_000;
+  const { clusters } = report({ ...twoClusters(), heartbeat: { patroni: { member: leader, since, why: null } } });
   expect(clusters?.map(({ name, verdict }) => `${name} ${verdict}`)).toEqual(['paws down', 'users ok']);
 });
 
 test('a cluster name is required only for operations on the system that has several clusters', () => {
-  const told = report(two());
-  expect(whichCluster(told)).toMatch(/^there are paws and users here/);
-  expect(whichCluster(told, ['patroni'])).toBe(whichCluster(told));
-  expect(whichCluster(told, ['redis'])).toBeNull();
+  const twoClusterReport = report(twoClusters());
+  expect(ambiguousClusterMessage(twoClusterReport)).toMatch(/^there are paws and users here/);
+  expect(ambiguousClusterMessage(twoClusterReport, ['patroni'])).toBe(ambiguousClusterMessage(twoClusterReport));
+  expect(ambiguousClusterMessage(twoClusterReport, ['redis'])).toBeNull();
 });
 
 test('the scope that members report takes precedence over the scope in their configuration', () => {
   const as = (...clusters: readonly string[]) =>
-    report({ ...one, patroni: (one.patroni ?? []).map((node, at) => ({ ...node, cluster: clusters[at] ?? 'paws' })) });
+    report({
+      ...singleCluster,
+      patroni: (singleCluster.patroni ?? []).map((node, at) => ({ ...node, cluster: clusters[at] ?? 'paws' })),
+    });
   expect(as('@SCOPE@', 'paws').clusters).toBeUndefined();
   expect(as('paws/0', 'paws/1', 'paws/1').clusters?.map(({ name }) => name)).toEqual(['paws/0', 'paws/1']);
 });

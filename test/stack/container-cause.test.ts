@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { report } from '../../source/stack/assess.ts';
-import { containerDifferences, containerMoment } from '../../source/stack/container-differences.ts';
+import { containerDifferences, engineEventToDifference } from '../../source/stack/container-differences.ts';
 import { healthySnapshot } from '../helpers/snapshots.ts';
 
 const rows = report(healthySnapshot()).containers;
@@ -12,15 +12,15 @@ const row = (service: string) => {
 
 test("a member's container going down is marked as a cause in its system, and coming back is not", () => {
   const patroni1 = row('patroni1');
-  const told = (action: string, attributes = {}) =>
-    containerMoment(patroni1, { containerId: patroni1.id, action, attributes });
+  const eventFor = (action: string, attributes = {}) =>
+    engineEventToDifference(patroni1, { containerId: patroni1.id, action, attributes });
   const cause = { system: 'patroni', mark: 'cause' };
-  expect(told('die', { exitCode: '137' })).toMatchObject({ ...cause, text: 'patroni1 killed (exit 137)' });
-  expect(told('pause')).toMatchObject(cause);
-  expect(told('oom')).toMatchObject(cause);
+  expect(eventFor('die', { exitCode: '137' })).toMatchObject({ ...cause, text: 'patroni1 killed (exit 137)' });
+  expect(eventFor('pause')).toMatchObject(cause);
+  expect(eventFor('oom')).toMatchObject(cause);
   for (const action of ['start', 'unpause', 'health_status: unhealthy']) {
-    expect([action, told(action)]).toEqual([action, expect.objectContaining({ system: 'patroni' })]);
-    expect(told(action)).not.toHaveProperty('mark');
+    expect([action, eventFor(action)]).toEqual([action, expect.objectContaining({ system: 'patroni' })]);
+    expect(eventFor(action)).not.toHaveProperty('mark');
   }
   expect(containerDifferences([patroni1], [{ ...patroni1, state: 'exited', exitCode: 1 }])).toMatchObject([cause]);
   const backend = row('backend');

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { createEventLog } from '../../source/monitor/event-log.ts';
-import { containerDifferences, containerMoment } from '../../source/stack/container-differences.ts';
+import { containerDifferences, engineEventToDifference } from '../../source/stack/container-differences.ts';
 import { container } from '../helpers/snapshots.ts';
 
 const redis1 = container('redis1', 'redis');
 const moment = (action: string, attributes: Record<string, string> = {}, containerId = redis1.id) =>
-  containerMoment(redis1, { containerId, action, attributes });
+  engineEventToDifference(redis1, { containerId, action, attributes });
 
 describe("the engine's events", () => {
   test.each([
@@ -31,8 +31,8 @@ describe("the engine's events", () => {
     ['network-disconnect', 'debug', 'info', 'redis1 off network debug'],
   ])('%s of %s is logged as %s: %s', (action, name, level, text) => {
     const made = { ...redis1, network: 'shared' };
-    const told = containerMoment(made, { containerId: redis1.id, action, attributes: { name } });
-    expect(told).toMatchObject({ level, text });
+    const result = engineEventToDifference(made, { containerId: redis1.id, action, attributes: { name } });
+    expect(result).toMatchObject({ level, text });
   });
 
   test('a start of a different container with the same name is logged as recreated', () => {
@@ -62,14 +62,14 @@ describe("the engine's events", () => {
 test.each([
   ['removed and made anew', [[redis1], [], [{ ...redis1, id: 'another' }]]],
   ['back, and nobody saw it away', [[redis1], [{ ...redis1, startedAt: (redis1.startedAt ?? 0) + 9_000 }]]],
-] as const)('a container that is killed, is %s, and is killed again logs two deaths', (_, seen) => {
+] as const)('a container that is killed, is %s, and is killed again logs two deaths', (_, polls) => {
   const log = createEventLog();
   const killed = { at: 0, ...(moment('die', { exitCode: '137' }) ?? expect.fail('told nothing')) };
   log.add([killed], 1_000);
-  seen.forEach((now, index) => {
-    const told = containerDifferences(seen[index - 1] ?? now, now);
+  polls.forEach((now, index) => {
+    const result = containerDifferences(polls[index - 1] ?? now, now);
     log.add(
-      told.map((one) => ({ at: 0, ...one })),
+      result.map((one) => ({ at: 0, ...one })),
       10_000,
       () => 9_000,
     );

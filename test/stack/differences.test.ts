@@ -1,43 +1,45 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisClaim } from '../../source/base/usage.ts';
+import type { RedisProbeResult } from '../../source/base/usage.ts';
 import { report } from '../../source/stack/assess.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';
 import type { Report } from '../../source/stack/report.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const healthy = h.healthySnapshot();
-const of = (...modifiers: h.Modifier[]): Report => report(h.having(healthy, ...modifiers));
+const reportWith = (...modifiers: h.Modifier[]): Report => report(h.having(healthy, ...modifiers));
 /** Returns the events produced by the last of several reports. */
 function between(...reports: readonly (Report | null)[]) {
   let last: ReturnType<typeof eventsBetween> | null = null;
   for (const next of reports) if (next !== null) last = eventsBetween(last?.known ?? null, next, 7);
   return last?.events ?? [];
 }
-const told = (...reports: readonly (Report | null)[]) =>
+const eventLines = (...reports: readonly (Report | null)[]) =>
   between(...reports).map((event) => `${event.level} ${event.source}: ${event.text}`);
 /** Returns the events for a change, without the verdict events. */
 const change = (...modifiers: h.Modifier[]) =>
-  told(of(), of(...modifiers)).filter((text) => !text.includes('paws-top:'));
-const mended = (...modifiers: h.Modifier[]) =>
-  told(of(...modifiers), of()).filter((text) => !text.includes('paws-top:'));
-const patroniAll = (modify: Parameters<typeof h.claiming<'patroni'>>[2]) =>
-  ['patroni1', 'patroni2', 'patroni3'].map((name) => h.claiming('patroni', name, modify));
+  eventLines(reportWith(), reportWith(...modifiers)).filter((text) => !text.includes('paws-top:'));
+const recovery = (...modifiers: h.Modifier[]) =>
+  eventLines(reportWith(...modifiers), reportWith()).filter((text) => !text.includes('paws-top:'));
+const patroniAll = (modify: Parameters<typeof h.withMemberStatus<'patroni'>>[2]) =>
+  ['patroni1', 'patroni2', 'patroni3'].map((name) => h.withMemberStatus('patroni', name, modify));
 
 test('the first report produces only a "watching" event', () => {
-  expect(between(null, of())).toEqual([
+  expect(between(null, reportWith())).toEqual([
     { at: 7, source: 'paws-top', subject: null, level: 'info', text: 'watching paws: ok, 13 containers' },
   ]);
-  expect(told(null, of(h.stopped('redis2')))).toEqual(['warning paws-top: watching paws: degraded, 13 containers']);
+  expect(eventLines(null, reportWith(h.stopped('redis2')))).toEqual([
+    'warning paws-top: watching paws: degraded, 13 containers',
+  ]);
 });
 
 test('no events are produced when nothing changed', () => {
-  expect(between(of(), of())).toEqual([]);
+  expect(between(reportWith(), reportWith())).toEqual([]);
   const later = report({ ...healthy, at: healthy.at + 400 });
-  expect(between(of(), later)).toEqual([]);
+  expect(between(reportWith(), later)).toEqual([]);
 });
 
 describe('containers', () => {
-  const backend = (fields: Parameters<typeof h.containing>[1]) => h.containing('backend', fields);
+  const backend = (fields: Parameters<typeof h.withContainerFields>[1]) => h.withContainerFields('backend', fields);
   const row: [string, h.Modifier, string[]][] = [
     ['killed', backend({ state: 'exited', exitCode: 137 }), ['bad docker: backend killed (exit 137)']],
     ['failed', backend({ state: 'exited', exitCode: 2 }), ['bad docker: backend failed (exit 2)']],
@@ -66,21 +68,21 @@ describe('containers', () => {
 
   test('setting the system clock back or forward is not reported as a restart', () => {
     const set = report({ ...healthy, at: healthy.at - 3_600_000 });
-    expect(told(of(), set).join()).not.toContain('restarted');
-    expect(told(set, of()).join()).not.toContain('restarted');
+    expect(eventLines(reportWith(), set).join()).not.toContain('restarted');
+    expect(eventLines(set, reportWith()).join()).not.toContain('restarted');
   });
 
   test('recoveries are reported', () => {
-    expect(mended(backend({ state: 'exited', exitCode: 137 }))).toEqual(['good docker: backend started']);
-    expect(mended(backend({ state: 'paused' }))).toEqual(['good docker: backend resumed']);
-    expect(mended(backend({ health: 'starting' }))).toEqual(['good docker: backend healthy']);
+    expect(recovery(backend({ state: 'exited', exitCode: 137 }))).toEqual(['good docker: backend started']);
+    expect(recovery(backend({ state: 'paused' }))).toEqual(['good docker: backend resumed']);
+    expect(recovery(backend({ health: 'starting' }))).toEqual(['good docker: backend healthy']);
   });
 });
 
 describe('members', () => {
   test('a stopped member is reported once, by its container event', () => {
     expect(change(h.stopped('patroni3'))).toEqual(['bad docker: patroni3 killed (exit 137)']);
-    expect(mended(h.stopped('patroni3'))).toEqual([
+    expect(recovery(h.stopped('patroni3'))).toEqual([
       'good docker: patroni3 started',
       'good docker: patroni3 healthy',
       'good patroni: patroni3 answers again',
@@ -91,18 +93,18 @@ describe('members', () => {
   test('a hung member is reported once its probe has failed, not while it is only late', () => {
     expect(change(h.silent('redis2', 2000))).toEqual([]);
     expect(change(h.silent('redis2'))).toEqual(['bad redis: redis2 does not answer: no answer within 1000 ms']);
-    expect(mended(h.silent('redis2'))).toEqual(['good redis: redis2 answers again']);
+    expect(recovery(h.silent('redis2'))).toEqual(['good redis: redis2 answers again']);
   });
 
   test('the first response of a new member is reported', () => {
-    expect(mended(h.starting('sentinel3'))).toContain('good sentinel: sentinel3 answers');
+    expect(recovery(h.starting('sentinel3'))).toContain('good sentinel: sentinel3 answers');
   });
 });
 
 describe('etcd', () => {
   test('reports a new leader with its term', () => {
     const elected = ['etcd1', 'etcd3'].map((name) =>
-      h.claiming('etcd', name, () => ({ leaderId: h.etcdId('etcd1'), term: 5 })),
+      h.withMemberStatus('etcd', name, () => ({ leaderId: h.etcdId('etcd1'), term: 5 })),
     );
     expect(change(h.stopped('etcd2'), ...elected)).toContain('info etcd: etcd1 leads · term 4→5');
   });
@@ -110,17 +112,17 @@ describe('etcd', () => {
   test('reports the loss and recovery of the quorum', () => {
     const lost = [h.stopped('etcd1'), h.stopped('etcd3'), h.leaderless('etcd2')];
     expect(change(...lost)).toEqual(expect.arrayContaining(['bad etcd: quorum lost · 0/3', 'bad etcd: no leader']));
-    expect(mended(...lost)).toEqual(
+    expect(recovery(...lost)).toEqual(
       expect.arrayContaining(['good etcd: quorum back · 3/3', 'info etcd: etcd2 leads · term 5→4']),
     );
   });
 
   test('reports a new term under the same leader, and raised and cleared alarms', () => {
-    const voted = ['etcd1', 'etcd2', 'etcd3'].map((name) => h.claiming('etcd', name, () => ({ term: 6 })));
+    const voted = ['etcd1', 'etcd2', 'etcd3'].map((name) => h.withMemberStatus('etcd', name, () => ({ term: 6 })));
     expect(change(...voted)).toEqual(['info etcd: term 4→6']);
-    const full = h.claiming('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] }));
+    const full = h.withMemberStatus('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'NOSPACE' }] }));
     expect(change(full)).toEqual(['bad etcd: etcd1 raised NOSPACE']);
-    expect(mended(full)).toEqual(['good etcd: etcd1 cleared NOSPACE']);
+    expect(recovery(full)).toEqual(['good etcd: etcd1 cleared NOSPACE']);
   });
 });
 
@@ -128,10 +130,10 @@ describe('patroni', () => {
   test('reports the loss of the leader, then a new leader on the next timeline', () => {
     expect(change(h.noLeader)).toEqual(expect.arrayContaining(['bad patroni: no leader', 'bad patroni: not writable']));
     const next = report(h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni3'], timeline: 8 }));
-    expect(told(of(h.noLeader), next)).toEqual(
+    expect(eventLines(reportWith(h.noLeader), next)).toEqual(
       expect.arrayContaining(['info patroni: patroni1 leads · TL 7→8', 'good patroni: patroni1 is writable']),
     );
-    expect(told(of(), next)).toEqual(
+    expect(eventLines(reportWith(), next)).toEqual(
       expect.arrayContaining([
         'info patroni: patroni1 leads · TL 7→8',
         'info patroni: sync standby patroni1 → patroni3',
@@ -140,102 +142,104 @@ describe('patroni', () => {
   });
 
   test('reports the loss and return of the sync standby', () => {
-    const none = patroniAll((claim) => ({
+    const none = patroniAll((status) => ({
       syncStandby: false,
-      cluster: claim.cluster && {
-        ...claim.cluster,
-        members: claim.cluster.members.map((row) => ({ ...row, role: row.role === 'leader' ? 'leader' : 'replica' })),
+      cluster: status.cluster && {
+        ...status.cluster,
+        members: status.cluster.members.map((row) => ({ ...row, role: row.role === 'leader' ? 'leader' : 'replica' })),
       },
     }));
     expect(change(...none)).toContain('warning patroni: no sync standby');
-    expect(mended(...none)).toContain('info patroni: sync standby patroni1');
+    expect(recovery(...none)).toContain('info patroni: sync standby patroni1');
   });
 
   test('reports a pause, a replica that stops streaming, and a pending restart', () => {
-    const pause = h.claiming('patroni', 'patroni2', () => ({ paused: true }));
+    const pause = h.withMemberStatus('patroni', 'patroni2', () => ({ paused: true }));
     expect(change(pause)).toEqual(['warning patroni: paused: no automatic failover']);
-    expect(mended(pause)).toEqual(['good patroni: resumed']);
-    const cut = h.claiming('patroni', 'patroni3', () => ({ state: 'running', replicationState: null }));
+    expect(recovery(pause)).toEqual(['good patroni: resumed']);
+    const cut = h.withMemberStatus('patroni', 'patroni3', () => ({ state: 'running', replicationState: null }));
     expect(change(cut)).toEqual(['warning patroni: patroni3 does not stream (running)']);
-    expect(mended(cut)).toEqual(['good patroni: patroni3 streams']);
-    expect(change(h.claiming('patroni', 'patroni3', () => ({ pendingRestart: true })))).toEqual([
+    expect(recovery(cut)).toEqual(['good patroni: patroni3 streams']);
+    expect(change(h.withMemberStatus('patroni', 'patroni3', () => ({ pendingRestart: true })))).toEqual([
       'info patroni: patroni3 waits for a restart',
     ]);
   });
 });
 
 describe('redis and its Sentinels', () => {
-  const isMaster = (): Partial<RedisClaim> => ({ role: 'master', masterAddress: null, link: null });
+  const isMaster = (): Partial<RedisProbeResult> => ({ role: 'master', masterAddress: null, link: null });
 
   test('reports the loss of the master and the new master', () => {
     expect(change(h.stopped('redis1'))).toEqual(['bad docker: redis1 killed (exit 137)', 'bad redis: no master']);
     const next = report(h.having(h.healthySnapshot({}, { redisMaster: 'redis3' })));
-    expect(told(of(), next)).toContain('info redis: redis3 is master (was redis1)');
-    expect(told(of(h.stopped('redis1')), next)).toContain('info redis: redis3 is master');
+    expect(eventLines(reportWith(), next)).toContain('info redis: redis3 is master (was redis1)');
+    expect(eventLines(reportWith(h.stopped('redis1')), next)).toContain('info redis: redis3 is master');
   });
 
   test('reports a split brain with two masters, and its end', () => {
-    const split = h.claiming('redis', 'redis3', isMaster);
+    const split = h.withMemberStatus('redis', 'redis3', isMaster);
     expect(change(split)).toEqual(['bad redis: redis1 and redis3 are both master']);
-    expect(mended(split)).toEqual(['good redis: one master again: redis1']);
+    expect(recovery(split)).toEqual(['good redis: one master again: redis1']);
   });
 
   test('reports a replication link going down and up', () => {
-    const cut = h.claiming('redis', 'redis2', () => ({ link: 'down' }));
+    const cut = h.withMemberStatus('redis', 'redis2', () => ({ link: 'down' }));
     expect(change(cut)).toEqual(['warning redis: redis2 lost its link to the master']);
-    expect(mended(cut)).toEqual(['good redis: redis2 is linked again']);
+    expect(recovery(cut)).toEqual(['good redis: redis2 is linked again']);
   });
 
   test('reports s_down and o_down being set and cleared', () => {
     const opinion = (name: string, odown: boolean) =>
-      h.claiming('sentinel', name, (claim) => ({
-        masters: claim.masters.map((master) => ({ ...master, sdown: true, odown })),
+      h.withMemberStatus('sentinel', name, (status) => ({
+        masters: status.masters.map((master) => ({ ...master, sdown: true, odown })),
       }));
     const both = [opinion('sentinel1', true), opinion('sentinel2', true)];
     expect(change(...both)).toEqual([
       'bad sentinel: +s_down redis1 · sentinel1 and sentinel2',
       'bad sentinel: +o_down redis1 · sentinel1 and sentinel2',
     ]);
-    expect(mended(...both)).toEqual([
+    expect(recovery(...both)).toEqual([
       'good sentinel: −s_down redis1 · sentinel1 and sentinel2',
       'good sentinel: −o_down redis1 · sentinel1 and sentinel2',
     ]);
   });
 
   test('reports disagreement between Sentinels, TILT mode and a lost majority', () => {
-    const other = h.claiming('sentinel', 'sentinel3', (claim) => ({
-      masters: claim.masters.map((master) => ({ ...master, address: h.redisAddress('redis2') })),
+    const other = h.withMemberStatus('sentinel', 'sentinel3', (status) => ({
+      masters: status.masters.map((master) => ({ ...master, address: h.redisAddress('redis2') })),
     }));
     expect(change(other)).toEqual(['warning sentinel: sentinel3 says redis2, the others redis1']);
-    expect(mended(other)).toEqual(['good sentinel: Sentinels agree on redis1']);
-    const tilt = h.claiming('sentinel', 'sentinel2', () => ({ tilt: true }));
+    expect(recovery(other)).toEqual(['good sentinel: Sentinels agree on redis1']);
+    const tilt = h.withMemberStatus('sentinel', 'sentinel2', () => ({ tilt: true }));
     expect(change(tilt)).toEqual(['bad sentinel: sentinel2 is in TILT']);
-    expect(mended(tilt)).toEqual(['good sentinel: sentinel2 has left TILT']);
+    expect(recovery(tilt)).toEqual(['good sentinel: sentinel2 has left TILT']);
     expect(change(h.stopped('sentinel1'), h.stopped('sentinel2'))).toContain(
       'bad sentinel: too few Sentinels to fail over · 1/3',
     );
-    expect(mended(h.stopped('sentinel1'), h.stopped('sentinel2'))).toContain(
+    expect(recovery(h.stopped('sentinel1'), h.stopped('sentinel2'))).toContain(
       'good sentinel: Sentinels can fail over again',
     );
   });
 });
 
 describe("while a system's state is unknown", () => {
-  const everybody = (system: string) => [1, 2, 3].map((number) => h.silent(`${system}${number}`));
+  const allUnresponsive = (system: string) => [1, 2, 3].map((number) => h.silent(`${system}${number}`));
   test.each(['etcd', 'patroni', 'redis', 'sentinel'])(
     '%s: no leader change is reported when all members stop responding or respond again',
     (system) => {
-      const silent = of(...everybody(system));
-      expect(told(of(), silent).filter((text) => !/does not answer|paws-top/.test(text))).toEqual([]);
-      expect(told(of(), silent, of()).filter((text) => !/answers again|paws-top/.test(text))).toEqual([]);
+      const silent = reportWith(...allUnresponsive(system));
+      expect(eventLines(reportWith(), silent).filter((text) => !/does not answer|paws-top/.test(text))).toEqual([]);
+      expect(
+        eventLines(reportWith(), silent, reportWith()).filter((text) => !/answers again|paws-top/.test(text)),
+      ).toEqual([]);
     },
   );
 
   test('changes are reported afterwards, relative to the last known state', () => {
-    const [first, second] = [of(...everybody('patroni')), of(...everybody('patroni'))];
-    expect(told(of(), first, second)).toEqual([]);
+    const [first, second] = [reportWith(...allUnresponsive('patroni')), reportWith(...allUnresponsive('patroni'))];
+    expect(eventLines(reportWith(), first, second)).toEqual([]);
     const next = report(h.healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'], timeline: 8 }));
-    expect(told(of(), first, second, next)).toEqual(
+    expect(eventLines(reportWith(), first, second, next)).toEqual(
       expect.arrayContaining([
         'info patroni: patroni1 leads · TL 7→8',
         'info patroni: sync standby patroni1 → patroni2',
@@ -244,27 +248,28 @@ describe("while a system's state is unknown", () => {
   });
 
   test('briefly unknown writability produces no event, but a changed value does', () => {
-    const unsure = () => of(h.postgres('patroni2', { replication: [] }));
+    const unsure = () => reportWith(h.postgres('patroni2', { replication: [] }));
     const [first, second] = [unsure(), unsure()];
     expect(first.patroni?.writable).toBeNull();
-    const writable = (...reports: readonly Report[]) => told(...reports).filter((text) => text.includes('writable'));
-    expect([...writable(of(), first), ...writable(of(), first, of())]).toEqual([]);
-    const readOnly = of(h.postgres('patroni2', { readOnly: true }));
+    const writable = (...reports: readonly Report[]) =>
+      eventLines(...reports).filter((text) => text.includes('writable'));
+    expect([...writable(reportWith(), first), ...writable(reportWith(), first, reportWith())]).toEqual([]);
+    const readOnly = reportWith(h.postgres('patroni2', { readOnly: true }));
     expect(writable(readOnly, second)).toEqual([]);
-    expect(writable(readOnly, second, of())).toEqual(['good patroni: patroni2 is writable']);
+    expect(writable(readOnly, second, reportWith())).toEqual(['good patroni: patroni2 is writable']);
   });
 
   test('the state is also unknown when some members are stopped and the rest are unresponsive', () => {
-    const silent = of(h.stopped('etcd1'), h.silent('etcd2'), h.silent('etcd3'));
+    const silent = reportWith(h.stopped('etcd1'), h.silent('etcd2'), h.silent('etcd3'));
     expect(silent.etcd).toMatchObject({ verdict: 'degraded', leader: null });
-    expect(told(of(), silent).join()).not.toContain('no leader');
+    expect(eventLines(reportWith(), silent).join()).not.toContain('no leader');
   });
 
   test('Sentinels without a majority are not reported as recovered when they stop responding', () => {
-    const few = of(h.stopped('sentinel1'), h.stopped('sentinel2'));
-    const silent = of(...everybody('sentinel'));
-    expect(told(few, silent).join()).not.toContain('can fail over');
-    expect(told(few, silent, of())).toContain('good sentinel: Sentinels can fail over again');
+    const few = reportWith(h.stopped('sentinel1'), h.stopped('sentinel2'));
+    const silent = reportWith(...allUnresponsive('sentinel'));
+    expect(eventLines(few, silent).join()).not.toContain('can fail over');
+    expect(eventLines(few, silent, reportWith())).toContain('good sentinel: Sentinels can fail over again');
   });
 });
 
@@ -274,7 +279,9 @@ test('a stale reading of the old master is not reported as a split brain with th
   const redis1Before = after.redis?.map((row) =>
     row.name === 'redis1' ? { ...row, reading: { ...row.reading, at: h.now - 900 } } : row,
   );
-  expect(told(report(before), report({ ...after, redis: redis1Before ?? null })).join()).not.toContain('both master');
+  expect(eventLines(report(before), report({ ...after, redis: redis1Before ?? null })).join()).not.toContain(
+    'both master',
+  );
 });
 
 describe('the verdict', () => {
@@ -284,7 +291,7 @@ describe('the verdict', () => {
     );
 
   test('a verdict change comes last, as one event if one system caused it', () => {
-    expect(between(of(), of(h.stopped('redis2'))).at(-1)).toEqual({
+    expect(between(reportWith(), reportWith(h.stopped('redis2'))).at(-1)).toEqual({
       at: 7,
       source: 'paws-top',
       system: 'redis',
@@ -295,12 +302,14 @@ describe('the verdict', () => {
       whole: 'degraded',
       implies: [{ topic: 'verdict', value: 'degraded' }],
     });
-    expect(told(of(h.stopped('redis2')), of()).at(-1)).toBe('good paws-top: redis degraded → ok: redundant again');
+    expect(eventLines(reportWith(h.stopped('redis2')), reportWith()).at(-1)).toBe(
+      'good paws-top: redis degraded → ok: redundant again',
+    );
   });
 
   test('a change in several systems gives one event each, and an overall event that repeats no reason', () => {
-    const broken = of(h.stopped('redis2'), h.stopped('etcd3'));
-    expect(verdicts(of(), broken)).toEqual([
+    const broken = reportWith(h.stopped('redis2'), h.stopped('etcd3'));
+    expect(verdicts(reportWith(), broken)).toEqual([
       {
         topic: 'verdict.etcd',
         value: 'degraded',
@@ -318,26 +327,26 @@ describe('the verdict', () => {
   });
 
   test('when one system recovers first, the overall verdict is reported only if it changes, with the remaining reason', () => {
-    const [both, one] = [of(h.stopped('redis2'), h.stopped('etcd3')), of(h.stopped('etcd3'))];
+    const [both, one] = [reportWith(h.stopped('redis2'), h.stopped('etcd3')), reportWith(h.stopped('etcd3'))];
     expect(verdicts(both, one).map(({ text }) => text)).toEqual(['redis degraded → ok: redundant again']);
-    const worse = of(h.stopped('etcd1'), h.stopped('etcd2'), h.stopped('redis2'));
-    const better = verdicts(worse, of(h.stopped('redis2')));
+    const worse = reportWith(h.stopped('etcd1'), h.stopped('etcd2'), h.stopped('redis2'));
+    const better = verdicts(worse, reportWith(h.stopped('redis2')));
     expect(better.at(-1)).toMatchObject({ whole: 'degraded', text: expect.stringMatching(/^down → degraded: redis2/) });
   });
 
   test('removing an unhealthy system is reported and ends its incident, and removing a healthy one is not reported', () => {
-    const gone = of((snapshot) => ({ ...snapshot, sentinel: null }));
+    const gone = reportWith((snapshot) => ({ ...snapshot, sentinel: null }));
     const text = 'sentinel is no longer part of the stack';
     const left = { topic: 'verdict.sentinel', value: null, whole: 'ok', text };
-    expect(verdicts(of(h.stopped('sentinel2')), gone)).toEqual([left]);
-    expect(verdicts(of(), gone)).toEqual([]);
+    expect(verdicts(reportWith(h.stopped('sentinel2')), gone)).toEqual([left]);
+    expect(verdicts(reportWith(), gone)).toEqual([]);
   });
 
   test('changes while the engine was unreachable are reported afterwards, relative to the last known state', () => {
-    const [first, second] = [of(h.engineLost(5_000)), of(h.stopped('redis2'), h.engineLost(5_000))];
-    expect(verdicts(of(), first).map(({ topic }) => topic)).toEqual(['verdict.engine']);
-    expect(verdicts(of(), first, second)).toEqual([]);
-    expect(verdicts(of(), first, second, of(h.stopped('redis2'))).map(({ text }) => text)).toEqual([
+    const [first, second] = [reportWith(h.engineLost(5_000)), reportWith(h.stopped('redis2'), h.engineLost(5_000))];
+    expect(verdicts(reportWith(), first).map(({ topic }) => topic)).toEqual(['verdict.engine']);
+    expect(verdicts(reportWith(), first, second)).toEqual([]);
+    expect(verdicts(reportWith(), first, second, reportWith(h.stopped('redis2'))).map(({ text }) => text)).toEqual([
       'engine answers again',
       expect.stringMatching(/^redis ok → degraded/),
       'unknown → degraded',
@@ -346,9 +355,9 @@ describe('the verdict', () => {
 });
 
 test('losing and regaining the engine produce one event each', () => {
-  const lost = told(of(), of(h.engineLost(500)));
+  const lost = eventLines(reportWith(), reportWith(h.engineLost(500)));
   expect(lost).toEqual(['bad docker: engine lost: cannot connect to the Docker daemon']);
-  expect(told(of(h.engineLost(500)), of())).toEqual(['good docker: engine answers again']);
+  expect(eventLines(reportWith(h.engineLost(500)), reportWith())).toEqual(['good docker: engine answers again']);
 });
 
 test('no failure produces the same event text twice', () => {
@@ -356,7 +365,7 @@ test('no failure produces the same event text twice', () => {
     .filter((box) => box.role !== 'backend')
     .flatMap((box) => [h.stopped, h.paused, h.silent, h.missing].map((how) => how(box.service ?? '')));
   for (const modifier of breaks) {
-    const texts = told(of(), of(modifier));
+    const texts = eventLines(reportWith(), reportWith(modifier));
     expect(new Set(texts).size).toBe(texts.length);
     expect(texts.length).toBeGreaterThan(0);
   }

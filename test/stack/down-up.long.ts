@@ -11,24 +11,25 @@ import {
   docker,
   ensureStack,
   eventually,
-  ofStack,
   okReport,
-  ours,
   project,
+  projectArgs,
+  stackLabels,
   status,
 } from '../helpers/stack.ts';
 import { stackEnvironment } from '../helpers/stack-environment.ts';
-import { withMeans } from '../helpers/stack-means.ts';
-import { within } from '../helpers/within.ts';
+import { withActionDependencies } from '../helpers/stack-means.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 /** The environment of a second stack that runs next to the first. */
-const beside = stackEnvironment('172.26', 26_000);
+const secondStackEnv = stackEnvironment('172.26', 26_000);
 /** Options for a third stack, which cannot start because of a port conflict. */
 const third = {
-  env: { ...beside, PAWS_SUBNET_PREFIX: '172.30', PAWS_REDIS1_PORT: '6379' },
+  env: { ...secondStackEnv, PAWS_SUBNET_PREFIX: '172.30', PAWS_REDIS1_PORT: '6379' },
   timeoutMs: 60_000,
 };
-const other = (...args: string[]) => runCli([...args, '--project', 'pawstest'], { env: beside, timeoutMs: 300_000 });
+const other = (...args: string[]) =>
+  runCli([...args, '--project', 'pawstest'], { env: secondStackEnv, timeoutMs: 300_000 });
 
 let engine: Engine;
 const backendPort = Number(process.env.PAWS_BACKEND_PORT ?? 8080);
@@ -36,7 +37,7 @@ const backendPort = Number(process.env.PAWS_BACKEND_PORT ?? 8080);
 beforeAll(async () => {
   await ensureStack();
   engine = await connectEngine({ host: null, env: process.env });
-  await forget(); // clean up after an interrupted earlier run
+  await deleteMarkers(); // clean up after an interrupted earlier run
 });
 afterAll(async () => {
   engine.close();
@@ -44,51 +45,51 @@ afterAll(async () => {
   await runCli(['down', '--volumes', '--project', 'pawsthird'], third);
 });
 
-function answer(response: import('node:http').IncomingMessage): Promise<{ id: string; name: string }> {
+function readJsonBody(response: import('node:http').IncomingMessage): Promise<{ id: string; name: string }> {
   return response.toArray().then((chunks) => JSON.parse(Buffer.concat(chunks).toString()));
 }
 
 const enrol = (port: number, name: string) =>
   new Promise<{ id: string; name: string }>((resolve, reject) => {
-    const asked = request({ port, host: '127.0.0.1', path: '/students', method: 'POST' }, (response) =>
-      answer(response).then(resolve, reject),
+    const postRequest = request({ port, host: '127.0.0.1', path: '/students', method: 'POST' }, (response) =>
+      readJsonBody(response).then(resolve, reject),
     );
-    asked.once('error', reject).end(JSON.stringify({ name }));
+    postRequest.once('error', reject).end(JSON.stringify({ name }));
   });
 
 const read = (port: number, id: string) =>
   new Promise<{ id: string; name: string }>((resolve, reject) => {
     get({ port, host: '127.0.0.1', path: `/students/${id}` }, (response) =>
-      answer(response).then(resolve, reject),
+      readJsonBody(response).then(resolve, reject),
     ).once('error', reject);
   });
 
 /** Writes a marker value directly to the current PostgreSQL leader and Redis master. */
-async function write(word: string): Promise<void> {
-  const { postgres, redis } = await inWhoLeads();
+async function write(marker: string): Promise<void> {
+  const { postgres, redis } = await leaderClients();
   await postgres(
-    `create table if not exists survivors (word text primary key); insert into survivors values ('${word}') on conflict do nothing`,
+    `create table if not exists survivors (word text primary key); insert into survivors values ('${marker}') on conflict do nothing`,
   );
-  await redis(`sadd survivors ${word}`);
+  await redis(`sadd survivors ${marker}`);
 }
 
-async function forget(): Promise<void> {
-  const { postgres, redis } = await inWhoLeads();
+async function deleteMarkers(): Promise<void> {
+  const { postgres, redis } = await leaderClients();
   await postgres('drop table if exists survivors');
   await redis('del survivors');
 }
 
 async function written(): Promise<{ readonly postgres: string[]; readonly redis: string[] }> {
-  const { postgres, redis } = await inWhoLeads();
-  const words = (text: string) => text.split(/\s+/).filter(Boolean).sort();
+  const { postgres, redis } = await leaderClients();
+  const markers = (text: string) => text.split(/\s+/).filter(Boolean).sort();
   return {
-    postgres: words(await postgres('select word from survivors')),
-    redis: words(await redis('smembers survivors')),
+    postgres: markers(await postgres('select word from survivors')),
+    redis: markers(await redis('smembers survivors')),
   };
 }
 
-async function inWhoLeads() {
-  const { leader, master } = await whoLeads();
+async function leaderClients() {
+  const { leader, master } = await currentLeaders();
   const inside = async (service: string, script: string): Promise<string> => {
     const { exitCode, output } = await engine.control.command((await containerOf(service)).id, ['sh', '-c', script]);
     if (exitCode !== 0) throw new Error(`${service}: ${output}`);
@@ -101,7 +102,11 @@ async function inWhoLeads() {
   };
 }
 
-async function whoLeads(): Promise<{ readonly leader: string; readonly master: string; readonly agreed: boolean }> {
+async function currentLeaders(): Promise<{
+  readonly leader: string;
+  readonly master: string;
+  readonly agreed: boolean;
+}> {
   const { patroni, redis, sentinel } = (await status(project)).report;
   const master = redis?.master ?? '';
   const agreed = patroni?.writable === true && sentinel?.members.every(({ masterSeen }) => masterSeen === master);
@@ -109,45 +114,45 @@ async function whoLeads(): Promise<{ readonly leader: string; readonly master: s
 }
 
 async function upTo(profile: string): Promise<number> {
-  const { code, stderr, ms } = await runCli(['up', profile, ...ours], { timeoutMs: 200_000 });
+  const { code, stderr, ms } = await runCli(['up', profile, ...projectArgs], { timeoutMs: 200_000 });
   expect(stderr).toContain(`${project} (${profile}) is up`);
   expect(code).toBe(0);
   return ms;
 }
 
 /** Starts the minimal profile, without the last leaders, then the full one. Each must be healthy with no data loss. */
-async function survives(words: string[]): Promise<void> {
+async function expectNoDataLoss(markers: string[]): Promise<void> {
   await upTo('minimal');
   expect(await okReport()).toMatchObject({ profile: 'minimal' });
-  expect(await whoLeads()).toMatchObject({ leader: 'patroni1', master: 'redis1' });
-  expect(await written()).toEqual({ postgres: words, redis: words });
-  const more = `${words.length}-minimal`;
+  expect(await currentLeaders()).toMatchObject({ leader: 'patroni1', master: 'redis1' });
+  expect(await written()).toEqual({ postgres: markers, redis: markers });
+  const more = `${markers.length}-minimal`;
   await write(more);
-  within(await upTo('full'), 30_000);
+  expectWithinMs(await upTo('full'), 30_000);
   await okReport();
-  const all = [...words, more].sort();
+  const all = [...markers, more].sort();
   expect(await written()).toEqual({ postgres: all, redis: all });
 }
 
 test('after a crash, the minimal profile has the data written by members that are not part of it', {
   timeout: 400_000,
 }, async () => {
-  await forget(); // clean up in case this is a retry
+  await deleteMarkers(); // clean up in case this is a retry
   await write('0-before');
   const core = await Promise.all([containerOf('patroni1'), containerOf('redis1')]);
   await Promise.all(core.map((container) => container.stop()));
   await eventually(async () => {
-    const { leader, master, agreed } = await whoLeads();
+    const { leader, master, agreed } = await currentLeaders();
     return agreed && leader !== 'patroni1' && master !== 'redis1' ? true : null;
   }, 40_000);
   await write('1-without');
-  const filters = { label: ofStack };
+  const filters = { label: stackLabels };
   await Promise.all((await docker.listContainers({ filters })).map(({ Id }) => docker.getContainer(Id).kill()));
-  await survives(['0-before', '1-without']);
+  await expectNoDataLoss(['0-before', '1-without']);
 });
 
 test('no data is lost by down and up when the leaders are on other members', { timeout: 400_000 }, async () => {
-  await withMeans((means) =>
+  await withActionDependencies((means) =>
     moveLeadership({
       means,
       staying: new Set(['etcd1', 'etcd2', 'etcd3', 'patroni3', 'redis3']),
@@ -155,24 +160,24 @@ test('no data is lost by down and up when the leaders are on other members', { t
       signal: AbortSignal.timeout(60_000),
     }),
   );
-  expect(await whoLeads()).toMatchObject({ leader: 'patroni3', master: 'redis3' });
+  expect(await currentLeaders()).toMatchObject({ leader: 'patroni3', master: 'redis3' });
   const student = await enrol(backendPort, 'Grace');
   await write('2-last');
   const before = (await written()).postgres;
   // Simulate a stack created by another user: only its containers have the passwords.
   await rm(secretsFile(process.env, project));
-  const { code, stderr } = await runCli(['down', ...ours], { timeoutMs: 120_000 });
+  const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
   expect(stderr).toContain('leaders: 2 moved');
   expect(code).toBe(0);
   expect((await status(project)).code).toBe(3);
-  await survives(before);
+  await expectNoDataLoss(before);
   expect(await eventually(() => read(backendPort, student.id), 10_000)).toMatchObject({ name: 'Grace' });
 });
 
 test('up on a running stack takes only seconds', async () => {
-  const { code, ms } = await runCli(['up', 'full', ...ours], { timeoutMs: 60_000 });
+  const { code, ms } = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 60_000 });
   expect(code).toBe(0);
-  within(ms, 15_000);
+  expectWithinMs(ms, 15_000);
 });
 
 test('the backend profile works on its own, as a second stack next to the first', async () => {

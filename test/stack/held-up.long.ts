@@ -1,22 +1,22 @@
 import { spawn } from 'node:child_process';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { inside, sql } from '../helpers/drill.ts';
-import { containerOf, ensureStack, eventually, healthy, status } from '../helpers/stack.ts';
+import { execInService, sql } from '../helpers/drill.ts';
+import { containerOf, ensureStack, eventually, status, waitUntilHealthy } from '../helpers/stack.ts';
 
 // Failures reported from real stacks: every member responds and has its role, yet no client can write.
 
 beforeAll(ensureStack);
 
-const toldWithinMs = 15_000;
+const reasonTimeoutMs = 15_000;
 
 /** Waits until `status` reports a matching reason, and returns its level and the overall verdict. */
-const told = (text: RegExp) =>
+const waitForReason = (text: RegExp) =>
   eventually(async () => {
     const { verdict } = (await status()).report;
     const reason = verdict.reasons.find((one) => text.test(one.text));
     if (reason === undefined) throw new Error(`told is: ${verdict.reasons.map((one) => one.text).join('; ') || 'ok'}`);
     return { level: reason.level, verdict: verdict.level };
-  }, toldWithinMs);
+  }, reasonTimeoutMs);
 
 /** Opens a psql session that runs these statements and stays open until the test ends. */
 async function session(service: string, statements: string): Promise<void> {
@@ -32,7 +32,7 @@ test('a lock queue behind an idle transaction is reported with its waiters, wait
   const end = `select pg_terminate_backend(pid) from pg_stat_activity where application_name like 'held-%'`;
   onTestFinished(async () => {
     await sql(leader, end);
-    await healthy(20_000);
+    await waitUntilHealthy(20_000);
   }, 40_000);
   await session(leader, `set application_name = 'held-idle'; begin; select count(*) from students;`);
   await eventually(
@@ -43,7 +43,7 @@ test('a lock queue behind an idle transaction is reported with its waiters, wait
   );
   await session(leader, `set application_name = 'held-migration'; alter table students add column held int;`);
   expect(
-    await told(
+    await waitForReason(
       /\(leader\) has \d+ sessions? waiting for a lock, the first for \d+ s; in the way is held-idle \(pid \d+\), idle in its transaction for/,
     ),
   ).toEqual({ level: 'degraded', verdict: 'degraded' });
@@ -53,13 +53,13 @@ test('the verdict is down when commits hang on a sync standby that streams but a
   const sync = (await status()).report.patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
   const pid = await sql(sync, 'select pid from pg_stat_wal_receiver');
   onTestFinished(async () => {
-    await inside(sync, `kill -CONT ${pid}`);
-    await healthy(30_000);
+    await execInService(sync, `kill -CONT ${pid}`);
+    await waitUntilHealthy(30_000);
   }, 50_000);
-  await inside(sync, `kill -STOP ${pid}`);
+  await execInService(sync, `kill -STOP ${pid}`);
   const text = new RegExp(`\\(leader\\) has \\d+ commits? waiting for ${sync}, which confirms nothing, the first for`);
-  await told(text);
-  await eventually(async () => ((await told(text)).verdict === 'down' ? true : null), toldWithinMs);
+  await waitForReason(text);
+  await eventually(async () => ((await waitForReason(text)).verdict === 'down' ? true : null), reasonTimeoutMs);
   expect((await status()).report.patroni?.writable).toBe(false);
 }, 120_000);
 
@@ -68,20 +68,20 @@ test('the verdict is down when the Redis master rejects writes because its last 
   const master = redis?.master ?? '';
   const cli = 'REDISCLI_AUTH=$REDIS_PASSWORD redis-cli';
   // The Sentinels treat the rejected PING as a failure, and would otherwise fail over before the test could check.
-  const patient = async (ms: number) => {
+  const setDownAfter = async (ms: number) => {
     for (const { name } of sentinel?.members ?? []) {
-      await inside(name, `${cli} -p 26379 sentinel set ${redis?.masterName} down-after-milliseconds ${ms}`);
+      await execInService(name, `${cli} -p 26379 sentinel set ${redis?.masterName} down-after-milliseconds ${ms}`);
     }
   };
   onTestFinished(async () => {
-    await inside(master, `chmod u+w /data; ${cli} bgsave`);
-    await healthy(20_000);
-    await patient(2_000);
+    await execInService(master, `chmod u+w /data; ${cli} bgsave`);
+    await waitUntilHealthy(20_000);
+    await setDownAfter(2_000);
   }, 60_000);
-  await patient(60_000);
-  await inside(master, `chmod u-w /data; ${cli} bgsave`);
+  await setDownAfter(60_000);
+  await execInService(master, `chmod u-w /data; ${cli} bgsave`);
   expect(
-    await told(new RegExp(`^${master} \\(master\\) refuses writes: its last snapshot could not be written`)),
+    await waitForReason(new RegExp(`^${master} \\(master\\) refuses writes: its last snapshot could not be written`)),
   ).toEqual({
     level: 'down',
     verdict: 'down',

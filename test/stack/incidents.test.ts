@@ -1,17 +1,17 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Part, StackEvent } from '../../source/base/events.ts';
-import { incidentBrief, incidentText } from '../../source/stack/incident-text.ts';
-import { type Incident, incidentsAfter, incidentsOf } from '../../source/stack/incidents.ts';
+import type { StackComponent, StackEvent } from '../../source/base/events.ts';
+import { formatIncident, formatIncidentBrief } from '../../source/stack/incident-text.ts';
+import { type Incident, incidentsOf, updateIncidents } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 
 /** Builds a log from events in arrival order; `at` is in seconds. */
-const logOf = (...said: readonly (Partial<StackEvent> & { readonly at: number })[]): StackEvent[] =>
-  said.map((one, index) =>
+const logOf = (...partial: readonly (Partial<StackEvent> & { readonly at: number })[]): StackEvent[] =>
+  partial.map((one, index) =>
     eventOf({ id: index + 1, ...one, at: one.at * 1_000, seenAt: (one.seenAt ?? one.at) * 1_000 }),
   );
 
-const killed = (subject: string, system: Part, at: number, more: Partial<StackEvent> = {}) =>
+const killed = (subject: string, system: StackComponent, at: number, more: Partial<StackEvent> = {}) =>
   ({
     at,
     source: 'docker',
@@ -22,7 +22,7 @@ const killed = (subject: string, system: Part, at: number, more: Partial<StackEv
     text: `${subject} killed (exit 137)`,
     ...more,
   }) as const;
-const verdict = (system: Part, value: string | null, at: number, text = `${system} ok → ${value}: why`) =>
+const verdict = (system: StackComponent, value: string | null, at: number, text = `${system} ok → ${value}: why`) =>
   ({ at, source: 'paws-top', system, text, level: 'warning', fact: { topic: `verdict.${system}`, value } }) as const;
 const fact = (
   source: 'patroni' | 'redis' | 'etcd' | 'sentinel',
@@ -76,17 +76,17 @@ describe('a killed leader', () => {
   });
 
   test('is formatted as a full sentence and in a brief form', () => {
-    expect(incidentText(incident)).toBe(
+    expect(formatIncident(incident)).toBe(
       'patroni1 killed by drill patroni-leader-kill → 20.8 s without a writable primary → redundant after 31.2 s',
     );
-    expect(incidentBrief(incident)).toBe('patroni1 killed · 20.8 s out · ok after 31.2 s');
+    expect(formatIncidentBrief(incident)).toBe('patroni1 killed · 20.8 s out · ok after 31.2 s');
   });
 
   test('states what has not recovered while it is ongoing', () => {
     const during = incidentsOf(leaderKill.slice(0, 5))[0] as Incident;
     expect(during).toMatchObject({ to: null, outageSince: 100_000, open: ['patroni'] });
-    expect(incidentText(during)).toMatch(/ → no writable primary since \d\d:\d\d:\d\d$/);
-    expect(incidentText(incidentsOf(leaderKill.slice(0, 8))[0] as Incident)).toMatch(
+    expect(formatIncident(during)).toMatch(/ → no writable primary since \d\d:\d\d:\d\d$/);
+    expect(formatIncident(incidentsOf(leaderKill.slice(0, 8))[0] as Incident)).toMatch(
       / → 20.8 s without a writable primary → patroni not redundant yet$/,
     );
   });
@@ -178,7 +178,7 @@ describe('simultaneous incidents', () => {
     ]);
   });
 
-  const dragged = [
+  const etcdFailureEvents = [
     killed('etcd2', 'etcd', 10, { by: 'drill etcd-quorum-loss' }),
     fact('etcd', 'etcd.leader', null, 10),
     verdict('etcd', 'down', 10),
@@ -187,28 +187,28 @@ describe('simultaneous incidents', () => {
   ] as const;
 
   test('an incident caused by a failed dependency names that dependency', () => {
-    expect(incidentsOf(logOf(...dragged))[1]).toMatchObject({
+    expect(incidentsOf(logOf(...etcdFailureEvents))[1]).toMatchObject({
       system: 'patroni',
       cause: { text: 'etcd has no leader: etcd2 killed', by: 'drill etcd-quorum-loss', system: 'etcd' },
     });
   });
 
   test('a cause in the system itself that arrives a moment later replaces the dependency', () => {
-    expect(incidentsOf(logOf(...dragged, killed('patroni1', 'patroni', 11.2)))[1]?.cause).toEqual({
+    expect(incidentsOf(logOf(...etcdFailureEvents, killed('patroni1', 'patroni', 11.2)))[1]?.cause).toEqual({
       text: 'patroni1 killed',
       by: null,
     });
   });
 
   test.each([
-    ['it is dragged along', dragged.slice(0, 3), {}],
+    ['it is dragged along', etcdFailureEvents.slice(0, 3), {}],
     ['writes were acknowledged after its cause', [killed('patroni3', 'patroni', 10)], { source: 'paws-top' }],
-  ] as const)('an outage is not backdated to the first symptom when %s', (_, before, teller) => {
+  ] as const)('an outage is not backdated to the first symptom when %s', (_, before, sourceOverride) => {
     const log = logOf(
       ...before,
       verdict('patroni', 'degraded', 10.1),
-      fact('patroni', 'patroni.writable', 'no', 24, { ...teller, system: 'patroni' }),
-      fact('patroni', 'patroni.writable', 'yes', 29, { ...teller, system: 'patroni' }),
+      fact('patroni', 'patroni.writable', 'no', 24, { ...sourceOverride, system: 'patroni' }),
+      fact('patroni', 'patroni.writable', 'yes', 29, { ...sourceOverride, system: 'patroni' }),
     );
     expect(incidentsOf(log).at(-1)).toMatchObject({ system: 'patroni', outageMs: 5_000 });
   });
@@ -255,30 +255,37 @@ describe('the start of an outage', () => {
 });
 
 describe('a planned action', () => {
-  const asked = { at: 10, source: 'paws-top', subject: null, level: 'warning', mark: 'cause' } as const;
+  const plannedEvent = { at: 10, source: 'paws-top', subject: null, level: 'warning', mark: 'cause' } as const;
 
   test('is not an incident if every verdict stays ok', () => {
     expect(
-      incidentsOf(logOf({ ...asked, text: 'switch over patroni2', system: 'patroni', by: 'action switch over' })),
+      incidentsOf(
+        logOf({ ...plannedEvent, text: 'switch over patroni2', system: 'patroni', by: 'action switch over' }),
+      ),
     ).toEqual([]);
   });
 
   test('is labelled as planned if it causes an incident', () => {
     const log = logOf(
-      { ...asked, text: 'switch over patroni2', system: 'patroni', by: 'action switch over patroni2' },
+      { ...plannedEvent, text: 'switch over patroni2', system: 'patroni', by: 'action switch over patroni2' },
       fact('patroni', 'patroni.writable', 'no', 11),
       verdict('patroni', 'down', 11),
       fact('patroni', 'patroni.writable', 'yes', 12.5),
       verdict('patroni', 'ok', 13),
     );
-    expect(incidentsOf(log).map(incidentText)).toEqual([
+    expect(incidentsOf(log).map(formatIncident)).toEqual([
       'planned: switch over patroni2 → 2.5 s without a writable primary → redundant after 3 s',
     ]);
   });
 
   test('is used as the cause even if it concerns no particular system', () => {
     const log = logOf(
-      { ...asked, text: 'change of profile to minimal', system: null, by: 'action change of profile to minimal' },
+      {
+        ...plannedEvent,
+        text: 'change of profile to minimal',
+        system: null,
+        by: 'action change of profile to minimal',
+      },
       verdict('redis', 'degraded', 15),
     );
     expect(incidentsOf(log)[0]?.cause?.text).toBe('planned: change of profile to minimal');
@@ -289,7 +296,7 @@ describe('a planned action', () => {
     ['about no system', { system: null }, 'change of profile to full', 'change of profile to full is over'],
   ] as const)('%s that has already finished is not the cause of a later failure', (_, about, first, last) => {
     const log = logOf(
-      { ...asked, ...about, text: first, by: `action ${first}` },
+      { ...plannedEvent, ...about, text: first, by: `action ${first}` },
       { ...about, at: 11, source: 'paws-top', text: last },
       killed('patroni2', 'patroni', 35),
       fact('patroni', 'patroni.writable', 'no', 35),
@@ -297,7 +304,7 @@ describe('a planned action', () => {
       fact('patroni', 'patroni.writable', 'yes', 55.6),
       verdict('patroni', 'ok', 66),
     );
-    expect(incidentsOf(log).map(incidentText)).toEqual([
+    expect(incidentsOf(log).map(formatIncident)).toEqual([
       'patroni2 killed → 20.6 s without a writable primary → redundant after 31 s',
     ]);
   });
@@ -308,14 +315,14 @@ test('a system that stays writable has no downtime', () => {
     logOf(killed('etcd3', 'etcd', 10), verdict('etcd', 'degraded', 10), verdict('etcd', 'ok', 25)),
   );
   expect(incident).toMatchObject({ outageMs: 0, phases: { writableMs: 0, redundantMs: 15_000 } });
-  expect(incidentText(incident as Incident)).toBe('etcd3 killed → redundant after 15 s');
+  expect(formatIncident(incident as Incident)).toBe('etcd3 killed → redundant after 15 s');
 });
 
 test('the first symptom is shown when no cause is known', () => {
   const silent = { at: 10, source: 'redis', subject: 'redis2', level: 'bad', text: 'redis2 does not answer' } as const;
   const [incident] = incidentsOf(logOf(silent, verdict('redis', 'degraded', 10), verdict('redis', 'ok', 12)));
   expect(incident?.cause).toBeNull();
-  expect(incidentText(incident as Incident)).toBe('redis2 does not answer → redundant after 2 s');
+  expect(formatIncident(incident as Incident)).toBe('redis2 does not answer → redundant after 2 s');
 });
 
 test('while the engine is unreachable, its incident is the only one', () => {
@@ -356,16 +363,16 @@ describe('setting the system clock back by an hour', () => {
 });
 
 describe('for any event log', () => {
-  const parts: readonly Part[] = ['etcd', 'patroni', 'redis', 'sentinel', 'containers', 'engine'];
+  const parts: readonly StackComponent[] = ['etcd', 'patroni', 'redis', 'sentinel', 'containers', 'engine'];
   const anyEvent = fc.record({
     part: fc.constantFrom(...parts),
     kind: fc.constantFrom('kill', 'ok', 'degraded', 'down', 'unknown', 'lost', 'back', 'detected', 'elected'),
     late: fc.integer({ min: 0, max: 8_000 }),
     gap: fc.integer({ min: 0, max: 6_000 }),
   });
-  const anyLog = fc.array(anyEvent, { maxLength: 120 }).map((said) => {
+  const anyLog = fc.array(anyEvent, { maxLength: 120 }).map((partial) => {
     let now = 1_000_000;
-    return said.map(({ part, kind, late, gap }, index): StackEvent => {
+    return partial.map(({ part, kind, late, gap }, index): StackEvent => {
       now += gap;
       const common = {
         id: index + 1,
@@ -376,13 +383,14 @@ describe('for any event log', () => {
         text: `${part}1 ${kind}`,
       };
       const level = kind === 'ok' || kind === 'back' ? 'good' : 'bad';
-      const taker = { patroni: 'patroni.writable', redis: 'redis.master', etcd: 'etcd.leader' }[part as string] ?? 'x';
+      const writeTopic =
+        { patroni: 'patroni.writable', redis: 'redis.master', etcd: 'etcd.leader' }[part as string] ?? 'x';
       const back = part === 'patroni' ? 'yes' : 'somebody';
       if (kind === 'kill') return eventOf({ ...common, level, mark: 'cause' });
       if (kind === 'detected' || kind === 'elected') return eventOf({ ...common, level, mark: kind });
       if (kind === 'lost')
-        return eventOf({ ...common, level, fact: { topic: taker, value: part === 'patroni' ? 'no' : null } });
-      if (kind === 'back') return eventOf({ ...common, level, fact: { topic: taker, value: back } });
+        return eventOf({ ...common, level, fact: { topic: writeTopic, value: part === 'patroni' ? 'no' : null } });
+      if (kind === 'back') return eventOf({ ...common, level, fact: { topic: writeTopic, value: back } });
       return eventOf({ ...common, level, source: 'paws-top', fact: { topic: `verdict.${part}`, value: kind } });
     });
   });
@@ -421,7 +429,7 @@ describe('for any event log', () => {
     fc.assert(
       fc.property(anyLog, (log) => {
         let live: readonly Incident[] = [];
-        for (const [index, event] of log.entries()) live = incidentsAfter(live, event, log.slice(0, index + 1));
+        for (const [index, event] of log.entries()) live = updateIncidents(live, event, log.slice(0, index + 1));
         expect(live).toEqual(incidentsOf(log));
         const half = log.length >> 1;
         expect(incidentsOf(log, { after: incidentsOf(log.slice(0, half)), from: half })).toEqual(live);
@@ -432,8 +440,8 @@ describe('for any event log', () => {
 
 test('only the newest 500 incidents are kept, and an open one is never dropped', () => {
   const log: StackEvent[] = [];
-  const add = (said: Partial<StackEvent> & { readonly at: number }) =>
-    log.push(eventOf({ ...said, id: log.length + 1, at: said.at * 1_000, seenAt: said.at * 1_000 }));
+  const add = (partial: Partial<StackEvent> & { readonly at: number }) =>
+    log.push(eventOf({ ...partial, id: log.length + 1, at: partial.at * 1_000, seenAt: partial.at * 1_000 }));
   add(verdict('etcd', 'degraded', 1));
   for (let second = 2; second < 1_500; second += 2) {
     add(verdict('redis', 'degraded', second));

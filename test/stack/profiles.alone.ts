@@ -1,11 +1,11 @@
 import { beforeAll, test } from 'vitest';
 import { ensureStack } from '../helpers/stack.ts';
-import { walk } from './walk.ts';
+import { runProfileSequence } from './walk.ts';
 
 beforeAll(ensureStack);
 
 test(
   'switching full, minimal, full follows the plan, with no data loss and no downtime over 5 s',
-  () => walk(['minimal', 'full']),
+  () => runProfileSequence(['minimal', 'full']),
   150_000,
 );

@@ -1,18 +1,18 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openStatistics } from '../../source/systems/haproxy/statistics.ts';
-import { reasonLike } from '../doctor/advice.ts';
-import { callOutsider, longestGap } from '../drills/outsider.ts';
+import { waitForReason } from '../doctor/advice.ts';
+import { longestGap, startIndependentClient } from '../drills/outsider.ts';
 import { withActions } from '../helpers/acting.ts';
 import { runCli } from '../helpers/cli.ts';
-import { drilled, inside, resultOf } from '../helpers/drill.ts';
-import { broken, eventually, healthy, okReport, ours, status } from '../helpers/stack.ts';
-import { withMeans } from '../helpers/stack-means.ts';
-import { within } from '../helpers/within.ts';
+import { execInService, resultOf, runDrillWithReport } from '../helpers/drill.ts';
+import { eventually, injectFaultForTest, okReport, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
+import { withActionDependencies } from '../helpers/stack-means.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 // HAProxy and PgBouncer in front of the database: their effect on clients is reported, and measured in drills.
 
 beforeAll(async () => {
-  const { code, stdout, stderr } = await runCli(['up', 'proxy', '--install', ...ours], { timeoutMs: 590_000 });
+  const { code, stdout, stderr } = await runCli(['up', 'proxy', '--install', ...projectArgs], { timeoutMs: 590_000 });
   expect(code, stdout + stderr).toBe(0);
 });
 
@@ -34,8 +34,8 @@ test('writes go to the leader and reads to the replicas, both in the report and 
     { name: 'primary', wants: 'writes', to: [report.patroni?.leader], sessions: expect.any(Number), queued: 0 },
     { name: 'replicas', wants: 'reads', to: replicas, sessions: expect.any(Number), queued: 0 },
   ]);
-  const asked = (port: number) => inside('patroni1', psql(port, 'select pg_is_in_recovery()'));
-  expect([await asked(5000), await asked(5001), await asked(6432)]).toEqual(['f', 't', 'f']);
+  const isInRecoveryAt = (port: number) => execInService('patroni1', psql(port, 'select pg_is_in_recovery()'));
+  expect([await isInRecoveryAt(5000), await isInRecoveryAt(5001), await isInRecoveryAt(6432)]).toEqual(['f', 't', 'f']);
   expect((await status()).report.pgbouncer?.members[0]).toMatchObject({ paused: false, to: ['haproxy'] });
 });
 
@@ -43,10 +43,12 @@ test('a server can be drained, put into maintenance and made ready again', async
   const leader = await leaderOf();
   await withActions(async ({ act }) => {
     const input = `primary/${leader}`;
-    onTestFinished(async () => void (await healthy(30_000)));
+    onTestFinished(async () => void (await waitUntilHealthy(30_000)));
     const { progress } = await act('haproxy.maintenance', { on: 'haproxy', input });
     expect(progress).toMatchObject({ stage: 'done', result: `${input} is in maintenance` });
-    expect(await reasonLike(/^haproxy has nobody for writes behind primary: no server passes its check$/)).toBe('down');
+    expect(await waitForReason(/^haproxy has nobody for writes behind primary: no server passes its check$/)).toBe(
+      'down',
+    );
     expect((await act('haproxy.ready', { on: 'haproxy', input })).progress).toMatchObject({ stage: 'done' });
     await eventually(async () => ((await routesOf())[0]?.to[0] === leader ? true : null), 10_000);
     expect((await act('haproxy.drain', { on: 'haproxy', input })).progress).toMatchObject({ stage: 'done' });
@@ -58,9 +60,9 @@ test('a pool can be paused and resumed, and waiting clients are reported', async
   await withActions(async ({ act, until }) => {
     const { progress } = await act('pgbouncer.pause', { on: 'pgbouncer' });
     expect(progress).toMatchObject({ stage: 'done', result: 'pgbouncer is paused: its clients wait' });
-    onTestFinished(async () => void (await healthy(30_000)));
-    expect(await reasonLike(/^pgbouncer is paused: its clients wait until it is resumed$/)).toBe('down');
-    const client = inside('patroni1', psql(6432, 'select 1'));
+    onTestFinished(async () => void (await waitUntilHealthy(30_000)));
+    expect(await waitForReason(/^pgbouncer is paused: its clients wait until it is resumed$/)).toBe('down');
+    const client = execInService('patroni1', psql(6432, 'select 1'));
     await until(({ report }) => (report.pgbouncer?.members[0]?.waiting ?? 0) > 0, 'a client that waits');
     expect((await act('pgbouncer.resume', { on: 'pgbouncer' })).progress).toMatchObject({ stage: 'done' });
     expect(await client).toBe('1');
@@ -69,11 +71,11 @@ test('a pool can be paused and resumed, and waiting clients are reported', async
 }, 90_000);
 
 /** Submits a stats page action that paws-top does not offer: `dhlth` disables and `ehlth` enables a server's checks. */
-const order = (server: string, action: string) =>
-  withMeans(async ({ access }) => {
-    const way = (await access()).find(({ member }) => member.system === 'haproxy');
-    if (way === undefined) throw new Error('no way to haproxy');
-    const page = openStatistics(way);
+const submitAction = (server: string, action: string) =>
+  withActionDependencies(async ({ access }) => {
+    const haproxyAccess = (await access()).find(({ member }) => member.system === 'haproxy');
+    if (haproxyAccess === undefined) throw new Error('no way to haproxy');
+    const page = openStatistics(haproxyAccess);
     await page.order(new URLSearchParams({ s: server, action, b: 'primary' }).toString()).finally(() => page.close());
   });
 
@@ -81,64 +83,64 @@ test('writes and sessions that still go to a former leader are reported', async 
   const leader = await leaderOf();
   const others = members.filter((name) => name !== leader);
   onTestFinished(async () => {
-    await order(leader, 'ready');
-    for (const name of members) await order(name, 'ehlth');
-    await healthy();
+    await submitAction(leader, 'ready');
+    for (const name of members) await submitAction(name, 'ehlth');
+    await waitUntilHealthy();
   }, 120_000);
-  for (const name of members) await order(name, 'dhlth');
+  for (const name of members) await submitAction(name, 'dhlth');
   const [from = ''] = others;
   // With setsid, the session outlives the command that starts it.
-  await inside(from, `${psql(5000, 'select pg_sleep(90)').replace('psql', 'setsid -f psql')} >/dev/null 2>&1`);
+  await execInService(from, `${psql(5000, 'select pg_sleep(90)').replace('psql', 'setsid -f psql')} >/dev/null 2>&1`);
   await eventually(async () => ((await routesOf())[0]?.sessions === 1 ? true : null), 10_000);
-  const resume = await broken('pause', leader);
+  const resume = await injectFaultForTest('pause', leader);
   await eventually(async () => (others.includes(await leaderOf()) ? true : null), 60_000);
   const next = await leaderOf();
-  expect(await reasonLike(new RegExp(`^haproxy sends writes \\(primary\\) to ${leader}, but ${next} leads$`))).toBe(
+  expect(await waitForReason(new RegExp(`^haproxy sends writes \\(primary\\) to ${leader}, but ${next} leads$`))).toBe(
     'degraded',
   );
-  await order(leader, 'drain');
-  await order(next, 'ehlth');
+  await submitAction(leader, 'drain');
+  await submitAction(next, 'ehlth');
   const left = new RegExp(`^1 session of primary is still open at ${leader}, but ${next} leads$`);
-  expect(await reasonLike(left)).toBe('degraded');
+  expect(await waitForReason(left)).toBe('degraded');
   await resume();
 }, 240_000);
 
 test('a pool that still points at the former leader is reported', async () => {
   const leader = await leaderOf();
-  const console = (command: string) => inside(leader, psql(6432, command, 'pgbouncer', 'postgres'));
-  const lead = (host: string) =>
-    inside(
+  const console = (command: string) => execInService(leader, psql(6432, command, 'pgbouncer', 'postgres'));
+  const pointPoolAt = (host: string) =>
+    execInService(
       'pgbouncer',
       `sed -i 's/^\\* = host=[0-9.]*/* = host=${host}/; s/port=5...$/port=${host.startsWith('172.28.2') ? 5432 : 5000}/' /tmp/pgbouncer.ini`,
     );
   onTestFinished(async () => {
-    await lead('172.28.5.1');
+    await pointPoolAt('172.28.5.1');
     await console('reload');
     await console('reconnect');
-    await healthy();
+    await waitUntilHealthy();
   }, 120_000);
-  await lead(`172.28.2.${leader.at(-1)}`);
+  await pointPoolAt(`172.28.2.${leader.at(-1)}`);
   await console('reload');
   await console('reconnect');
-  await inside(leader, psql(6432, 'select 1'));
+  await execInService(leader, psql(6432, 'select 1'));
   await eventually(
     async () => ((await status()).report.pgbouncer?.members[0]?.to.join() === leader ? true : null),
     10_000,
   );
   expect((await status()).report.pgbouncer?.verdict).toBe('ok');
-  await inside(leader, 'patronictl switchover --force');
+  await execInService(leader, 'patronictl switchover --force');
   const next = await eventually(async () => {
     const now = await leaderOf();
     return now === leader || now === '' ? null : now;
   }, 30_000);
-  await inside(leader, psql(6432, 'select 1'));
+  await execInService(leader, psql(6432, 'select 1'));
   const text = new RegExp(`^pgbouncer has 1 connection to ${leader} and none to ${next}, which leads$`);
-  expect(await reasonLike(text)).toBe('degraded');
+  expect(await waitForReason(text)).toBe('degraded');
 }, 120_000);
 
 test('in a switchover, the downtime through each proxy is within its prediction', async () => {
-  await healthy();
-  const run = await drilled('patroni-switchover');
+  await waitUntilHealthy();
+  const run = await runDrillWithReport('patroni-switchover');
   expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
   for (const system of ['haproxy', 'pgbouncer'] as const) {
     const { outageMs, predicted } = resultOf(run.report, system);
@@ -149,23 +151,26 @@ test('in a switchover, the downtime through each proxy is within its prediction'
 }, 240_000);
 
 test('when the leader is killed, the measured downtime through each proxy matches that of an external client', async () => {
-  const doors = { haproxy: { host: '172.28.5.1', port: 5000 }, pgbouncer: { host: '172.28.5.2', port: 6432 } };
+  const proxyAddresses = { haproxy: { host: '172.28.5.1', port: 5000 }, pgbouncer: { host: '172.28.5.2', port: 6432 } };
   const outsiders = await Promise.all(
-    (['haproxy', 'pgbouncer'] as const).map(async (system) => ({ system, its: await callOutsider(doors[system]) })),
+    (['haproxy', 'pgbouncer'] as const).map(async (system) => ({
+      system,
+      its: await startIndependentClient(proxyAddresses[system]),
+    })),
   );
   for (const { its } of outsiders) onTestFinished(() => its.remove());
-  const run = await drilled('patroni-leader-kill');
+  const run = await runDrillWithReport('patroni-leader-kill');
   expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
   await okReport();
   const direct = resultOf(run.report, 'patroni').outageMs ?? 0;
   for (const { system, its } of outsiders) {
     const acks = await its.stop();
-    const seen = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
+    const outsiderGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
     const { outageMs, writes } = resultOf(run.report, system);
     process.stdout.write(
-      `outage: direct ${direct} ms, through ${system} ${outageMs} ms, by an outsider there ${seen} ms\n`,
+      `outage: direct ${direct} ms, through ${system} ${outageMs} ms, by an outsider there ${outsiderGapMs} ms\n`,
     );
     expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
-    within(Math.abs(seen - (outageMs ?? 0)), 300);
+    expectWithinMs(Math.abs(outsiderGapMs - (outageMs ?? 0)), 300);
   }
 }, 240_000);

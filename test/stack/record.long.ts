@@ -3,47 +3,53 @@ import { beforeAll, expect, test } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from '../helpers/cli.ts';
 import { startDrill } from '../helpers/drill.ts';
-import { openServed, type RecordingProcess, type Served, soFar, startRecording } from '../helpers/recorded.ts';
+import {
+  openVerifiedRecording,
+  type PublishedView,
+  type RecordingProcess,
+  readRecordingSoFar,
+  startRecording,
+} from '../helpers/recorded.ts';
 import { ensureStack, eventually, status } from '../helpers/stack.ts';
 
 /** The drill to run during the recording. For a longer one, set `RECORDED_DRILL="random --seed 7 --steps 20"`. */
 const [id = '', ...more] = (process.env.RECORDED_DRILL ?? 'redis-master-kill').split(' ');
-const patienceMs = 170_000 * Number(/--steps (\d+)/.exec(more.join(' '))?.[1] ?? 1);
+const drillTimeoutMs = 170_000 * Number(/--steps (\d+)/.exec(more.join(' '))?.[1] ?? 1);
 
 beforeAll(ensureStack);
 
-type Look = { readonly begun: number; readonly ended: number; readonly report: Report };
+type StatusSample = { readonly begun: number; readonly ended: number; readonly report: Report };
 
 /** Records the drill with a process that is then killed with SIGKILL, and collects `status` samples meanwhile. */
 async function recordedDrill(): Promise<{
   readonly recorder: RecordingProcess;
-  readonly looks: readonly Look[];
+  readonly looks: readonly StatusSample[];
   readonly reports: readonly unknown[];
 }> {
   const recorder = await startRecording();
-  const looks: Look[] = [await quietLook(recorder.served)];
-  const drill = startDrill([id, ...more, '--yes', '--json'], patienceMs);
+  const looks: StatusSample[] = [await takeStableSample(recorder.served)];
+  const drill = startDrill([id, ...more, '--yes', '--json'], drillTimeoutMs);
   let over = false;
   void drill.finished.finally(() => {
     over = true;
   });
   while (!over) {
-    looks.push(await look());
+    looks.push(await takeSample());
     await pause(3_000);
   }
   const reports = reportsOf((await drill.finished).stdout);
-  looks.push(await quietLook(recorder.served));
-  await eventually(() => soFar(recorder.file).drills.length >= reports.length || null, 10_000);
+  looks.push(await takeStableSample(recorder.served));
+  await eventually(() => readRecordingSoFar(recorder.file).drills.length >= reports.length || null, 10_000);
   await recorder.kill();
   return { recorder, looks, reports };
 }
 
 function reportsOf(stdout: string): readonly unknown[] {
-  const told = JSON.parse(stdout) as { readonly runs?: readonly unknown[] };
-  return told.runs ?? [told];
+  const output = JSON.parse(stdout) as { readonly runs?: readonly unknown[] };
+  return output.runs ?? [output];
 }
 
-async function look(): Promise<Look> {
+async function takeSample(): Promise<StatusSample> {
   const begun = Date.now();
   const { report } = await status();
   return { begun, ended: Date.now(), report };
@@ -62,30 +68,32 @@ function allAnswered({ containers, etcd, patroni, redis, sentinel }: Report): bo
 const aroundMs = 1_500;
 
 /** Returns the distinct reports that the monitor served around a sample, without their metrics. */
-const servedAround = ({ begun, ended }: Look, served: readonly Served[]): ReadonlySet<string> =>
+const servedAround = ({ begun, ended }: StatusSample, served: readonly PublishedView[]): ReadonlySet<string> =>
   new Set(
-    served.filter(({ at }) => at > begun - aroundMs && at < ended + aroundMs).map(({ report }) => agreed(report)),
+    served
+      .filter(({ at }) => at > begun - aroundMs && at < ended + aroundMs)
+      .map(({ report }) => comparableText(report)),
   );
 
 /** Waits for a sample in which the stack is healthy, all members respond and nothing changes. */
-const quietLook = (served: () => readonly Served[]): Promise<Look> =>
+const takeStableSample = (served: () => readonly PublishedView[]): Promise<StatusSample> =>
   eventually(async () => {
-    const seen = await look();
-    if (seen.report.verdict.level !== 'ok' || !allAnswered(seen.report)) return null;
-    await eventually(() => (served().at(-1)?.at ?? 0) >= seen.ended + aroundMs || null, 10_000);
-    return servedAround(seen, served()).size === 1 ? seen : null;
+    const sample = await takeSample();
+    if (sample.report.verdict.level !== 'ok' || !allAnswered(sample.report)) return null;
+    await eventually(() => (served().at(-1)?.at ?? 0) >= sample.ended + aroundMs || null, 10_000);
+    return servedAround(sample, served()).size === 1 ? sample : null;
   }, 40_000);
 
-const measured = new Set(
+const metricFields = new Set(
   `at ageMs cpuPercent memoryBytes receivedBytesPerSecond sentBytesPerSecond uptimeMs latencyMs raftIndex appliedIndex lag
   lagBytes dbBytes tps connections sizeBytes offset opsPerSecond clients tookMs`.split(/\s+/),
 );
 
 /** Serialises a report without its metrics, which differ between samples. */
-function agreed(report: Report): string {
-  const seen = report.containers.every(({ state }) => state === 'running') ? report : essentials(report);
-  return JSON.stringify(seen, (key, value: unknown) => {
-    if (measured.has(key)) return undefined;
+function comparableText(report: Report): string {
+  const sample = report.containers.every(({ state }) => state === 'running') ? report : essentials(report);
+  return JSON.stringify(sample, (key, value: unknown) => {
+    if (metricFields.has(key)) return undefined;
     return typeof value === 'string' ? value.replace(/\d+(\.\d+)? ?(ms|s|B|k|M)\b/g, '…') : value;
   });
 }
@@ -103,32 +111,32 @@ function essentials({ stack, verdict, containers, etcd, patroni, redis, sentinel
 }
 
 test('each second of a killed recording matches what the monitor served and what status reported', {
-  timeout: patienceMs + 60_000,
+  timeout: drillTimeoutMs + 60_000,
 }, async () => {
   const { recorder, looks, reports } = await recordedDrill();
-  const { recording, reportAt } = openServed(recorder);
+  const { recording, reportAt } = openVerifiedRecording(recorder);
   const { from, to } = recording.past.range ?? { from: 0, to: 0 };
   expect(recording.drills).toEqual(reports);
 
   // A sample can only be compared if nothing changed around it.
   const served = recorder.served();
   let compared = 0;
-  for (const seen of looks) {
-    const around = servedAround(seen, served);
-    if (around.size !== 1 || !allAnswered(seen.report)) continue;
-    expect([...around]).toEqual([agreed(seen.report)]);
+  for (const sample of looks) {
+    const around = servedAround(sample, served);
+    if (around.size !== 1 || !allAnswered(sample.report)) continue;
+    expect([...around]).toEqual([comparableText(sample.report)]);
     compared += 1;
   }
   expect(compared).toBeGreaterThanOrEqual(2);
 
   for (const share of [0.1, 0.5, 1]) {
     const at = Math.floor(from + share * (to - from));
-    const words = ['--at', new Date(at).toISOString(), '--json'];
+    const args = ['--at', new Date(at).toISOString(), '--json'];
     const whole = `${JSON.stringify(reportAt(at), null, 2)}\n`;
-    expect((await runCli(['status', '--from', recorder.file, ...words])).stdout).toBe(whole);
+    expect((await runCli(['status', '--from', recorder.file, ...args])).stdout).toBe(whole);
   }
-  const told = await runCli(['drill', '--history', '--from', recorder.file]);
-  expect([told.code, told.stderr]).toEqual([0, '']);
+  const output = await runCli(['drill', '--history', '--from', recorder.file]);
+  expect([output.code, output.stderr]).toEqual([0, '']);
   process.stdout.write(
     `  ${Math.round((to - from) / 1_000)} s recorded, ${served.length} views, ${recording.events.length} events, ${looks.length} looks of others, ${compared} in quiet\n`,
   );

@@ -7,8 +7,8 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../source/stack/report.ts';
 import { runCli } from '../helpers/cli.ts';
 import { cli, plainEnvironment } from '../helpers/pty.ts';
-import { ensureStack, eventually, ours, project } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { ensureStack, eventually, project, projectArgs } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -16,24 +16,24 @@ test('record exits within a second of Ctrl+C and reports what it wrote, even wit
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-record-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'recording');
-  const words = ['record', file, '--read-only', ...ours];
-  const child = spawn(process.execPath, [cli, ...words], {
+  const args = ['record', file, '--read-only', ...projectArgs];
+  const child = spawn(process.execPath, [cli, ...args], {
     env: plainEnvironment(),
     stdio: ['ignore', 'ignore', 'pipe'],
   });
   const ended = once(child, 'exit');
-  let said = '';
+  let stderrText = '';
   child.stderr.on('data', (chunk: Buffer) => {
-    said += chunk.toString();
+    stderrText += chunk.toString();
   });
-  await eventually(() => /: ok\n/.test(said) || null, 10_000);
+  await eventually(() => /: ok\n/.test(stderrText) || null, 10_000);
   const begun = performance.now();
   child.kill('SIGINT');
   expect(await ended).toEqual([0, null]);
-  within(performance.now() - begun, 1_000);
-  expect(said).toMatch(/^recording into .*; Ctrl\+C ends it\n/);
-  expect(said).toMatch(/\nrecorded \d+\.\d s into .*: [\d.]+k?B?\n$/);
+  expectWithinMs(performance.now() - begun, 1_000);
+  expect(stderrText).toMatch(/^recording into .*; Ctrl\+C ends it\n/);
+  expect(stderrText).toMatch(/\nrecorded \d+\.\d s into .*: [\d.]+k?B?\n$/);
   const { code, stdout, stderr } = await runCli(['status', '--from', file, '--json']);
   expect([code, stderr, (JSON.parse(stdout) as Report).stack]).toEqual([0, '', project]);
-  expect((await runCli(['record', file, ...ours])).code).toBe(64);
+  expect((await runCli(['record', file, ...projectArgs])).code).toBe(64);
 });

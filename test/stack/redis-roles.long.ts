@@ -1,6 +1,14 @@
 import { Redis } from 'ioredis';
 import { beforeAll, expect, test } from 'vitest';
-import { broken, containerOf, docker, ensureStack, eventually, healthy, status } from '../helpers/stack.ts';
+import {
+  containerOf,
+  docker,
+  ensureStack,
+  eventually,
+  injectFaultForTest,
+  status,
+  waitUntilHealthy,
+} from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
@@ -25,28 +33,28 @@ async function rolesOf(service: string, until: (info: string) => boolean): Promi
   return roles;
 }
 
-const seenBy = async () => {
+const currentMasters = async () => {
   const { redis, sentinel } = (await status()).report;
   return { master: redis?.master, seen: sentinel?.members.map(({ masterSeen }) => masterSeen) };
 };
 
 test('a killed master comes back as a replica, never as a second master', async () => {
-  const { master: old } = await seenBy();
-  const undo = await broken('kill', old ?? '');
+  const { master: old } = await currentMasters();
+  const undo = await injectFaultForTest('kill', old ?? '');
   const master = await eventually(async () => {
-    const { master: now } = await seenBy();
+    const { master: now } = await currentMasters();
     return now && now !== old ? now : null;
   }, 20_000);
   await undo();
   const roles = await rolesOf(old ?? '', (info) => info.includes('master_link_status:up'));
   expect(new Set(roles)).toEqual(new Set(['slave']));
-  await healthy();
-  expect((await seenBy()).master).toBe(master);
+  await waitUntilHealthy();
+  expect((await currentMasters()).master).toBe(master);
 });
 
 test('a restarted Sentinel follows the current master', async () => {
-  const { master } = await seenBy();
+  const { master } = await currentMasters();
   await docker.getContainer((await containerOf('sentinel1')).id).restart({ t: 2 });
-  await healthy();
-  expect(await seenBy()).toEqual({ master, seen: [master, master, master] });
+  await waitUntilHealthy();
+  expect(await currentMasters()).toEqual({ master, seen: [master, master, master] });
 });

@@ -10,7 +10,7 @@ import { stateDir } from '../../source/engine/state-dir.ts';
 import { runCli } from '../helpers/cli.ts';
 import { commandLines } from '../helpers/command-lines.ts';
 import { cli, openTerminal, plainEnvironment } from '../helpers/pty.ts';
-import { ensureStack, ours, project } from '../helpers/stack.ts';
+import { ensureStack, project, projectArgs } from '../helpers/stack.ts';
 
 /** The members' passwords, by variable name. */
 let secrets: ReadonlyMap<string, string>;
@@ -58,9 +58,9 @@ test.concurrent.each(
     ['drill', 'cascade', '--dry-run', '--json'],
     ['logs', '--no-follow', '--since', '10m'],
     ['logs', '--no-follow', '--since', '10m', '--json'],
-  ].map((words) => [words.join(' '), words] as const),
-)('the output contains no secret: %s', async (_, words) => {
-  const { stdout, stderr } = await runCli([...words, ...ours]);
+  ].map((args) => [args.join(' '), args] as const),
+)('the output contains no secret: %s', async (_, args) => {
+  const { stdout, stderr } = await runCli([...args, ...projectArgs]);
   expect(stdout.length).toBeGreaterThan(20);
   expect(foundIn(stdout + stderr)).toEqual([]);
 });
@@ -76,22 +76,22 @@ test('no state file except the secrets file contains a secret', () => {
 });
 
 test('no screen or dialog shows a secret', async () => {
-  const terminal = openTerminal({ args: ours, columns: 200, rows: 60 });
+  const terminal = openTerminal({ args: projectArgs, columns: 200, rows: 60 });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/● OK/, 15_000);
   const found = new Set<string>();
-  const look = () => {
+  const scanScreen = () => {
     for (const name of [...foundIn(terminal.screen()), ...foundIn(terminal.sent())]) found.add(name);
   };
   // Match both the top and the bottom, because a frame may be only partly drawn.
-  const nothingOver = (screen: string) =>
+  const hasNoDialog = (screen: string) =>
     /1 Containers ── [\s\S]*\n ↑↓ move .*$/.test(screen) &&
     !/(Actions|Profiles|Connection strings|Back up database|Break something) ── /.test(screen);
   /** Opens a dialog, scans it for secrets once it is visible, and closes it. */
-  const visit = async (key: string, shows: RegExp, behind: RegExp | typeof nothingOver = nothingOver) => {
+  const visit = async (key: string, shows: RegExp, behind: RegExp | typeof hasNoDialog = hasNoDialog) => {
     terminal.press(key);
     await terminal.waitFor(shows);
-    look();
+    scanScreen();
     // Wait until it has closed, because a key right after Esc is read as part of an escape sequence.
     terminal.press('Esc');
     await terminal.waitFor(behind);
@@ -116,7 +116,7 @@ test('no screen or dialog shows a secret', async () => {
   await terminal.waitFor(/Back up database ── /);
   terminal.press(join(tmpdir(), 'nothing-is-written.sql'));
   await visit('Enter', /pg_dumpall --no-password/, /> \S*nothing-is-written/);
-  for (const behind of [/Actions ── .*: back up/, nothingOver]) {
+  for (const behind of [/Actions ── .*: back up/, hasNoDialog]) {
     terminal.press('Esc');
     await terminal.waitFor(behind);
   }
@@ -124,14 +124,14 @@ test('no screen or dialog shows a secret', async () => {
   await visit('o', /Connection strings ── /);
   await visit('D', /Doctor ── (?!looking)/);
   await visit('!', /Break something ── /);
-  look();
+  scanScreen();
   expect([...found]).toEqual([]);
 });
 
 test('no secret is in any command line while a backup is made', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-secrets-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const args = [cli, 'backup', join(folder, 'x.sql'), ...ours];
+  const args = [cli, 'backup', join(folder, 'x.sql'), ...projectArgs];
   const child = spawn(process.execPath, args, { env: plainEnvironment(), stdio: 'ignore' });
   const ended = once(child, 'exit');
   const lines = new Set<string>();

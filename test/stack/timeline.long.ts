@@ -4,15 +4,23 @@ import { openMonitor } from '../../source/commands/open-monitor.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Monitor } from '../../source/monitor/types.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
-import { changePatroni, patroniWay } from '../../source/systems/patroni/actions/rest.ts';
+import { changePatroni, patroniConnectionTo } from '../../source/systems/patroni/actions/rest.ts';
 import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
 import { keyChanges, leadersOf, revisionAt, sentinelLines, switchesOf } from '../bench/timeline-truth.ts';
-import { broken, containerOf, docker, ensureStack, eventually, healthy, project } from '../helpers/stack.ts';
+import {
+  containerOf,
+  docker,
+  ensureStack,
+  eventually,
+  injectFaultForTest,
+  project,
+  waitUntilHealthy,
+} from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
 /** Starts a monitor configured like the UI's, whose timeline includes all events that the systems push. */
-async function watching(): Promise<{ monitor: Monitor; events: () => readonly StackEvent[] }> {
+async function startMonitor(): Promise<{ monitor: Monitor; events: () => readonly StackEvent[] }> {
   const flags = { host: undefined, cluster: undefined, project, readOnly: false, heartbeat: false, interval: 1_000 };
   const monitor = openMonitor({ flags, env: process.env, whole: true });
   onTestFinished(() => monitor.stop());
@@ -25,13 +33,13 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   const engine = await connectEngine({ host: null, env: process.env });
   onTestFinished(() => engine.close());
   const { access } = await discover(engine, await engine.list(), { project });
-  const { monitor, events } = await watching();
+  const { monitor, events } = await startMonitor();
   const { etcd, patroni, redis } = monitor.store.get()?.report ?? {};
   const leader = patroni?.leader ?? '';
   const candidate = patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
   const follower = etcd?.members.find(({ name }) => name !== etcd.leader)?.name ?? '';
-  const way = access.find(({ member }) => member.name === etcd?.leader)?.endpoint;
-  const url = `http://${way?.host}:${way?.port}`;
+  const etcdEndpoint = access.find(({ member }) => member.name === etcd?.leader)?.endpoint;
+  const url = `http://${etcdEndpoint?.host}:${etcdEndpoint?.port}`;
   const [since, from] = [Date.now(), await revisionAt(url)];
   const text = (pattern: RegExp) => events().find((event) => event.at >= since && pattern.test(event.text)) ?? null;
 
@@ -41,30 +49,32 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   const masterName = redis?.masterName ?? '';
   // A Sentinel that still sees a replica as master from the last failover would demote it right after its promotion.
   await eventually(async () => {
-    const said = await Promise.all(sessions.map((session) => session.ask(['sentinel', 'replicas', masterName])));
-    return /role-reported\W+master/.test(JSON.stringify(said)) ? null : true;
+    const sentinelOutput = await Promise.all(
+      sessions.map((session) => session.ask(['sentinel', 'replicas', masterName])),
+    );
+    return /role-reported\W+master/.test(JSON.stringify(sentinelOutput)) ? null : true;
   }, 15_000);
 
-  const back = [await broken('kill', follower), await broken('kill', 'sentinel3')];
+  const undos = [await injectFaultForTest('kill', follower), await injectFaultForTest('kill', 'sentinel3')];
   const switchover = { method: 'POST', path: '/switchover', body: { leader, candidate } } as const;
-  await changePatroni(patroniWay(access, leader), switchover, 15_000);
+  await changePatroni(patroniConnectionTo(access, leader), switchover, 15_000);
   await sessions[0]?.ask(['sentinel', 'failover', masterName]);
   await eventually(() => text(/is master \(was/), 15_000);
   await eventually(() => text(new RegExp(`^${candidate} (holds the leader key|leads)`)), 15_000);
-  for (const undo of back) await undo();
+  for (const undo of undos) await undo();
   const missedNothing = (name: string) => new RegExp(`^${name}.* again; nothing was missed$`);
   await eventually(() => text(missedNothing(follower)), 15_000);
   await eventually(() => text(missedNothing('sentinel3')), 15_000);
-  await healthy();
+  await waitUntilHealthy();
   await monitor.refresh();
 
-  const told = events().filter(({ seenAt }) => seenAt >= since);
-  const leaders = told.flatMap(({ fact, text: words }) => {
+  const logged = events().filter(({ seenAt }) => seenAt >= since);
+  const leaders = logged.flatMap(({ fact, text: words }) => {
     if (words.startsWith('leader key gone')) return ['gone'];
     return fact?.topic === 'patroni.leader' && fact.value !== null ? [fact.value] : [];
   });
   const changes = await keyChanges(url, from, await revisionAt(url));
-  const lines = told.map(
+  const lines = logged.map(
     ({ at, seenAt, source, text: words }) => `${at - since} ${seenAt - since} ${source}: ${words}`,
   );
   expect(leaders, lines.join('\n')).toEqual(leadersOf(changes, leader));
@@ -80,10 +90,10 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
     id: (await containerOf(name)).id,
   }));
   const said = await sentinelLines(docker, await Promise.all(logs), since, (ip) => names.get(ip) ?? ip);
-  const switched = told.flatMap(({ fact }) => (fact?.topic === 'redis.master' ? [fact.value] : []));
+  const switched = logged.flatMap(({ fact }) => (fact?.topic === 'redis.master' ? [fact.value] : []));
   expect(switched).toEqual(switchesOf(said));
   expect(switched).toHaveLength(1);
   for (const name of [follower, 'sentinel3']) {
-    expect(told.filter(({ text: words }) => missedNothing(name).test(words))).toHaveLength(1);
+    expect(logged.filter(({ text: words }) => missedNothing(name).test(words))).toHaveLength(1);
   }
 }, 120_000);

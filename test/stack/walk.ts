@@ -3,21 +3,21 @@ import { moveLeadership } from '../../source/actions/profile/leave-leadership.ts
 import type { ProfilePlan } from '../../source/actions/profile/types.ts';
 import type { ProfileStep } from '../../source/systems/kit/actions/leaving.ts';
 import type { Diagnosis } from '../../source/systems/kit/check.ts';
-import type { ActionMeans, Seen } from '../../source/systems/kit/types.ts';
-import { patroniWays, readPatroni } from '../../source/systems/patroni/actions/rest.ts';
+import type { ActionDependencies, StackState } from '../../source/systems/kit/types.ts';
+import { patroniConnections, readPatroni } from '../../source/systems/patroni/actions/rest.ts';
 import { readSyncNodeCount } from '../../source/systems/patroni/actions/sync.ts';
-import { openNodes, priorityOf } from '../../source/systems/redis/actions/nodes.ts';
+import { openRedisNodes, priorityOf } from '../../source/systems/redis/actions/nodes.ts';
 import { runCli } from '../helpers/cli.ts';
-import { callWriter } from '../helpers/outside-writer.ts';
-import { docker, eventually, ofStack, ours } from '../helpers/stack.ts';
-import { withMeans } from '../helpers/stack-means.ts';
-import { within } from '../helpers/within.ts';
+import { startOutsideWriter } from '../helpers/outside-writer.ts';
+import { docker, eventually, projectArgs, stackLabels } from '../helpers/stack.ts';
+import { withActionDependencies } from '../helpers/stack-means.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 /** The maximum downtime that a client may see for PostgreSQL or Redis, in ms. */
 const longestOutageMs = 5_000;
 
 /** Moves the Patroni leader to patroni3 and the Redis master to redis3, which only the full profile contains. */
-export const leadersOnTheLast = (means: ActionMeans): Promise<unknown> =>
+export const moveLeadersToThirdMembers = (means: ActionDependencies): Promise<unknown> =>
   moveLeadership({
     means,
     staying: new Set(['etcd1', 'etcd2', 'etcd3', 'patroni3', 'redis3']),
@@ -28,7 +28,7 @@ export const leadersOnTheLast = (means: ActionMeans): Promise<unknown> =>
 type Change = { readonly plan: ProfilePlan; readonly steps: readonly (ProfileStep & { readonly ms: number })[] };
 
 export async function changeTo(profile: string): Promise<Change> {
-  const { code, stdout, stderr } = await runCli(['profile', profile, '--yes', '--json', ...ours], {
+  const { code, stdout, stderr } = await runCli(['profile', profile, '--yes', '--json', ...projectArgs], {
     timeoutMs: 90_000,
   });
   expect({ code, stderr: code === 0 ? '' : stderr }).toEqual({ code: 0, stderr: '' });
@@ -36,7 +36,7 @@ export async function changeTo(profile: string): Promise<Change> {
 }
 
 async function planFor(profile: string): Promise<ProfilePlan> {
-  const { stdout } = await runCli(['profile', profile, '--dry-run', '--json', ...ours]);
+  const { stdout } = await runCli(['profile', profile, '--dry-run', '--json', ...projectArgs]);
   return (JSON.parse(stdout) as { plan: ProfilePlan }).plan;
 }
 
@@ -44,37 +44,37 @@ async function planFor(profile: string): Promise<ProfilePlan> {
  * Collects the engine's events for the project's containers from now on, oldest first, such as `destroy redis2`. They
  * are streamed because the engine retains few events, and every health check adds three.
  */
-async function engineTells() {
+async function collectEngineEvents() {
   const stream = await docker.getEvents({
     filters: {
-      label: ofStack,
+      label: stackLabels,
       type: ['container'],
       event: ['create', 'start', 'stop', 'die', 'destroy', 'pause', 'restart'],
     },
   });
-  const told: string[] = [];
+  const engineEvents: string[] = [];
   let rest = '';
   stream.on('data', (chunk: Buffer) => {
     const lines = (rest + chunk.toString()).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines.filter(Boolean)) {
       const { Action, Actor } = JSON.parse(line) as { Action: string; Actor: { Attributes: Record<string, string> } };
-      told.push(`${Action} ${Actor.Attributes['com.docker.compose.service']}`);
+      engineEvents.push(`${Action} ${Actor.Attributes['com.docker.compose.service']}`);
     }
   });
   return {
     /** Returns the events since the previous call. */
-    take: () => told.splice(0),
+    take: () => engineEvents.splice(0),
     close: () => (stream as unknown as { destroy(): void }).destroy(),
   };
 }
 
 /** Returns the new leader of each Patroni switchover or failover so far, from Patroni's history. */
-async function historyOf(means: ActionMeans): Promise<readonly unknown[]> {
+async function historyOf(means: ActionDependencies): Promise<readonly unknown[]> {
   const access = await means.access();
   const answers = await Promise.all(
-    patroniWays(access).map((way) =>
-      fetch(`http://${way.endpoint?.host}:${way.endpoint?.port}/history`).then(
+    patroniConnections(access).map((connection) =>
+      fetch(`http://${connection.endpoint?.host}:${connection.endpoint?.port}/history`).then(
         (answer) => answer.json() as Promise<unknown[][]>,
         () => [],
       ),
@@ -83,13 +83,13 @@ async function historyOf(means: ActionMeans): Promise<readonly unknown[]> {
   return answers.toSorted((a, b) => b.length - a.length)[0]?.map((line) => line[4]) ?? [];
 }
 
-export async function settingsOf(means: ActionMeans) {
+export async function settingsOf(means: ActionDependencies) {
   const access = await means.access();
-  const nodes = openNodes(access);
+  const nodes = openRedisNodes(access);
   try {
     return {
       syncNodeCount: await readSyncNodeCount(access),
-      config: await readPatroni(patroniWays(access)[0], '/config'),
+      config: await readPatroni(patroniConnections(access)[0], '/config'),
       priorities: await Promise.all(nodes.redis.map(priorityOf)),
     };
   } finally {
@@ -98,7 +98,7 @@ export async function settingsOf(means: ActionMeans) {
 }
 
 /** Waits until a switchover's temporary settings are gone, because Patroni reports the settings of its last loop. */
-export const settled = (means: ActionMeans) =>
+export const waitForSettledSettings = (means: ActionDependencies) =>
   eventually(async () => {
     const settings = await settingsOf(means);
     return settings.syncNodeCount === null ? settings : null;
@@ -108,51 +108,57 @@ const stepsOf = ({ steps }: Pick<ProfilePlan, 'steps'>) => steps.map(({ kind, na
 /** Drops the sync step, which is skipped if the future leader becomes the sync standby between planning and running. */
 const unlessSync = (steps: readonly string[]): readonly string[] =>
   steps.filter((step) => !step.startsWith('patroni-sync '));
-const toldOf = ({ plan, steps }: Change) =>
+const describeChange = ({ plan, steps }: Change) =>
   `${plan.from} → ${plan.to}: ${steps.map(({ kind, names, ms }) => `${kind} ${names[0] ?? ''} ${ms} ms`).join(', ')}`;
-export const isWhole = ({ report }: Seen, profile: string) =>
+export const isHealthyProfile = ({ report }: StackState, profile: string) =>
   report.profile === profile && report.verdict.level === 'ok';
-const only = (told: readonly string[], action: string) =>
-  told.filter((line) => line.startsWith(`${action} `)).map((line) => line.slice(action.length + 1));
+const servicesWithAction = (engineEvents: readonly string[], action: string) =>
+  engineEvents.filter((line) => line.startsWith(`${action} `)).map((line) => line.slice(action.length + 1));
 
 /** Switches through these profiles under write load. Expects no data loss, short downtime and the planned steps. */
-export const walk = (profiles: readonly string[]): Promise<void> =>
-  withMeans(async (means) => {
-    await leadersOnTheLast(means);
-    const before = await settled(means);
-    const writer = await callWriter();
-    const events = await engineTells();
+export const runProfileSequence = (profiles: readonly string[]): Promise<void> =>
+  withActionDependencies(async (means) => {
+    await moveLeadersToThirdMembers(means);
+    const before = await waitForSettledSettings(means);
+    const writer = await startOutsideWriter();
+    const events = await collectEngineEvents();
     try {
       for (const profile of profiles) {
         const [plan, history] = [await planFor(profile), await historyOf(means)];
         const master = means.seen()?.report.redis?.master;
         const begunAt = Date.now();
         const change = await changeTo(profile);
-        const { report } = await means.until((seen) => isWhole(seen, profile), { deadlineMs: 5_000, what: profile });
-        const told = events.take();
+        const { report } = await means.until((state) => isHealthyProfile(state, profile), {
+          deadlineMs: 5_000,
+          what: profile,
+        });
+        const engineEvents = events.take();
 
         expect(unlessSync(stepsOf(change))).toEqual(unlessSync(stepsOf(plan)));
         const named = (kind: ProfileStep['kind']) => plan.steps.filter((step) => step.kind === kind);
         const gone = named('remove').flatMap(({ names }) => names);
-        const come = named('start').flatMap(({ names }) => names);
-        for (const action of ['stop', 'die', 'destroy']) expect(only(told, action)).toEqual(gone);
-        for (const action of ['create', 'start']) expect(only(told, action).toSorted()).toEqual(come.toSorted());
-        expect([...only(told, 'pause'), ...only(told, 'restart')]).toEqual([]);
-        const led = named('patroni-switchover').map(({ names }) => names[0]);
-        expect((await historyOf(means)).slice(history.length)).toEqual(led);
+        const added = named('start').flatMap(({ names }) => names);
+        for (const action of ['stop', 'die', 'destroy']) expect(servicesWithAction(engineEvents, action)).toEqual(gone);
+        for (const action of ['create', 'start'])
+          expect(servicesWithAction(engineEvents, action).toSorted()).toEqual(added.toSorted());
+        expect([...servicesWithAction(engineEvents, 'pause'), ...servicesWithAction(engineEvents, 'restart')]).toEqual(
+          [],
+        );
+        const newLeaders = named('patroni-switchover').map(({ names }) => names[0]);
+        expect((await historyOf(means)).slice(history.length)).toEqual(newLeaders);
         expect(report.redis?.master).toBe(named('redis-switchover')[0]?.names[0] ?? master);
 
         const outage = writer.gapsSince(begunAt);
         process.stdout.write(
-          `${toldOf(change)}; longest outage Postgres ${outage.postgres} ms, Redis ${outage.redis} ms\n`,
+          `${describeChange(change)}; longest outage Postgres ${outage.postgres} ms, Redis ${outage.redis} ms\n`,
         );
         const memory = report.containers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
         process.stdout.write(`memory of ${profile}: ${(memory / 2 ** 20).toFixed(0)} MB\n`);
-        within(outage.postgres, longestOutageMs);
-        within(outage.redis, longestOutageMs);
+        expectWithinMs(outage.postgres, longestOutageMs);
+        expectWithinMs(outage.redis, longestOutageMs);
       }
       // The containers after a profile change must match those that `up` would create.
-      const { stdout } = await runCli(['doctor', '--json', ...ours], { timeoutMs: 60_000 });
+      const { stdout } = await runCli(['doctor', '--json', ...projectArgs], { timeoutMs: 60_000 });
       const { findings } = JSON.parse(stdout) as Diagnosis;
       expect(findings.filter(({ check }) => check === 'containers.drift')).toEqual([]);
       const { postgres, redis } = await writer.stop();

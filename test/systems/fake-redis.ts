@@ -46,7 +46,7 @@ function decode(text: string): { commands: string[][]; rest: string } {
       lines
         .slice(1, 1 + 2 * count)
         .filter((_, index) => index % 2 === 1)
-        .map((word) => word.toLowerCase()),
+        .map((arg) => arg.toLowerCase()),
     );
     rest = lines.slice(1 + 2 * count).join('\r\n');
   }

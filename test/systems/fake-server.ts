@@ -1,6 +1,6 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { System } from '../../source/base/topology.ts';
+import type { SystemName } from '../../source/base/topology.ts';
 import type { Access } from '../../source/engine/types.ts';
 
 export type FakeServer = {
@@ -58,7 +58,7 @@ export async function closedPort(): Promise<number> {
 }
 
 /** Builds the connection details for a fake server. The PostgreSQL endpoint uses the same port. */
-export function accessTo(port: number, system: System = 'redis', more: Partial<Access> = {}): Access {
+export function accessTo(port: number, system: SystemName = 'redis', more: Partial<Access> = {}): Access {
   const endpoint = { via: 'published', host: '127.0.0.1', port } as const;
   return {
     member: { name: `${system}1`, system, container: `${system}1`, aliases: [] },

@@ -7,12 +7,12 @@ import { openEtcdClientProbe } from '../../source/systems/etcd/ask/client.ts';
 import type { Probe } from '../../source/systems/kit/probe.ts';
 import { accessTo, closedPort, startServer } from './fake-server.ts';
 
-const deadlineMs = 300;
+const timeoutMs = 300;
 /** Extra time allowed for a timeout on a busy machine. */
-const grace = 250;
+const graceMs = 250;
 
 /** The start of a valid response in each protocol, truncated midway. */
-const beginnings = {
+const truncatedResponses = {
   etcd: Buffer.from(
     'HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 300\r\n\r\n{"header": {"clus',
   ),
@@ -42,14 +42,14 @@ beforeAll(async () => {
 
 const open = async (system: Probed, port: number, tls = false): Promise<Probe<unknown>> =>
   system === 'etcd by gRPC'
-    ? openEtcdClientProbe(accessTo(port, 'etcd', { tls }), deadlineMs)
-    : openProbe(system, accessTo(port, system === 'postgres' ? 'patroni' : system, { tls }), deadlineMs);
+    ? openEtcdClientProbe(accessTo(port, 'etcd', { tls }), timeoutMs)
+    : openProbe(system, accessTo(port, system === 'postgres' ? 'patroni' : system, { tls }), timeoutMs);
 
 /** Runs a probe that must fail within the timeout, and returns its error. */
-async function askAndFail(probe: { ask(): Promise<unknown> }): Promise<StackError> {
+async function expectProbeFailure(probe: { ask(): Promise<unknown> }): Promise<StackError> {
   let late = false;
   // Like the probe's own timeout, this does not count time during which the process was stalled.
-  const stop = countdown(deadlineMs + grace, () => {
+  const stop = countdown(timeoutMs + graceMs, () => {
     late = true;
   });
   const error = await probe.ask().then(
@@ -65,7 +65,7 @@ async function askAndFail(probe: { ask(): Promise<unknown> }): Promise<StackErro
 test.each(probed)('%s: a closed port fails with connection refused and names the address', async (system) => {
   const port = await closedPort();
   const probe = await open(system, port);
-  const error = await askAndFail(probe);
+  const error = await expectProbeFailure(probe);
   expect(error.kind).toBe('refused');
   expect(error.message).toContain(`127.0.0.1:${port}`);
   probe.close();
@@ -76,14 +76,14 @@ test.each(probed)(
   async (system) => {
     const server = await startServer(() => undefined);
     const probe = await open(system, server.port);
-    const error = await askAndFail(probe);
+    const error = await expectProbeFailure(probe);
     expect(error.kind).toBe('timeout');
     expect(error.message).toMatch(/did not answer within 0.3 s$/);
-    expect(error.tookMs).toBeGreaterThanOrEqual(deadlineMs - 20);
+    expect(error.tookMs).toBeGreaterThanOrEqual(timeoutMs - 20);
     await expect.poll(server.open).toBe(0);
 
     const before = server.connects();
-    await askAndFail(probe);
+    await expectProbeFailure(probe);
     expect(server.connects()).toBeGreaterThan(before);
     probe.close();
     await expect.poll(server.open).toBe(0);
@@ -93,17 +93,17 @@ test.each(probed)(
 test.each(probed)('%s: a response in another protocol is reported as garbage', async (system) => {
   const server = await startServer((socket) => socket.write(garbage[system]));
   const probe = await open(system, server.port);
-  expect((await askAndFail(probe)).kind).toBe('garbage');
+  expect((await expectProbeFailure(probe)).kind).toBe('garbage');
   await expect.poll(server.open).toBe(0);
   probe.close();
 });
 
 test.each(probed)('%s: a truncated response is reported as a closed connection', async (system) => {
   const server = await startServer((socket) => {
-    socket.once('data', () => socket.end(beginnings[system]));
+    socket.once('data', () => socket.end(truncatedResponses[system]));
   });
   const probe = await open(system, server.port);
-  expect((await askAndFail(probe)).kind).toBe('closed');
+  expect((await expectProbeFailure(probe)).kind).toBe('closed');
   probe.close();
 });
 
@@ -112,19 +112,19 @@ test.each(probed)('%s: a connection reset is reported as a closed connection', a
     socket.once('data', () => socket.resetAndDestroy());
   });
   const probe = await open(system, server.port);
-  expect((await askAndFail(probe)).kind).toBe('closed');
+  expect((await expectProbeFailure(probe)).kind).toBe('closed');
   probe.close();
 });
 
 test.each(probed)('%s: a response that trickles in and never ends still times out', async (system) => {
   const server = await startServer(async (socket) => {
-    for (const byte of beginnings[system]) {
+    for (const byte of truncatedResponses[system]) {
       socket.write(Uint8Array.of(byte));
       await delay(10);
     }
   });
   const probe = await open(system, server.port);
-  expect((await askAndFail(probe)).kind).toBe('timeout');
+  expect((await expectProbeFailure(probe)).kind).toBe('timeout');
   await expect.poll(server.open).toBe(0);
   probe.close();
 });
@@ -134,7 +134,7 @@ test.each(['etcd', 'patroni', 'redis', 'sentinel'] as const)(
   async (system) => {
     const server = await startServer(() => undefined);
     const probe = await open(system, server.port, true);
-    expect((await askAndFail(probe)).kind).toBe('timeout');
+    expect((await expectProbeFailure(probe)).kind).toBe('timeout');
     await expect.poll(server.open).toBe(0);
     probe.close();
   },
@@ -147,7 +147,7 @@ test.each(['etcd', 'patroni', 'redis', 'sentinel'] as const)(
       socket.once('data', () => socket.write('HTTP/1.0 400 Bad Request\r\n\r\n')),
     );
     const probe = await open(system, server.port, true);
-    expect((await askAndFail(probe)).kind).toBe('garbage');
+    expect((await expectProbeFailure(probe)).kind).toBe('garbage');
     probe.close();
   },
 );
@@ -155,10 +155,10 @@ test.each(['etcd', 'patroni', 'redis', 'sentinel'] as const)(
 test.each(probed)('%s: closing the probe aborts a pending request immediately', async (system) => {
   const server = await startServer(() => undefined);
   const probe = await open(system, server.port);
-  const asking = askAndFail(probe);
+  const pending = expectProbeFailure(probe);
   await expect.poll(server.open).toBeGreaterThan(0);
   probe.close();
-  expect((await asking).kind).toBe('closed'); // a timeout would give `timeout`
+  expect((await pending).kind).toBe('closed'); // a timeout would give `timeout`
   await expect.poll(server.open).toBe(0);
 });
 
@@ -166,8 +166,8 @@ test.each(['etcd', 'patroni', 'postgres', 'redis', 'sentinel'] as const)(
   '%s: a member without an endpoint is reported as unreachable immediately',
   async (system) => {
     const nowhere = { endpoint: null, postgres: null };
-    const probe = await openProbe(system, accessTo(1, 'patroni', nowhere), deadlineMs);
-    expect((await askAndFail(probe)).kind).toBe('unreachable');
+    const probe = await openProbe(system, accessTo(1, 'patroni', nowhere), timeoutMs);
+    expect((await expectProbeFailure(probe)).kind).toBe('unreachable');
     probe.close();
   },
 );
@@ -177,8 +177,8 @@ test('errors never contain the password', async () => {
     socket.once('data', () => socket.write('-WRONGPASS no\r\n-NOAUTH no\r\n')),
   );
   const credentials = { username: 'somebody', password: 'hunter2' };
-  const probe = await openProbe('redis', accessTo(server.port, 'redis', { credentials }), deadlineMs);
-  const error = await askAndFail(probe);
+  const probe = await openProbe('redis', accessTo(server.port, 'redis', { credentials }), timeoutMs);
+  const error = await expectProbeFailure(probe);
   expect(error.kind).toBe('unauthorized');
   expect(`${error.message} ${error.cause} ${JSON.stringify(error)}`).not.toContain('hunter2');
   probe.close();

@@ -1,6 +1,6 @@
 import { beforeAll, expect, inject, onTestFinished, test } from 'vitest';
 import { openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { ensureStack, ours, status } from '../helpers/stack.ts';
+import { ensureStack, projectArgs, status } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
@@ -25,10 +25,10 @@ async function confirm(terminal: PtyTerminal, choice: string): Promise<string> {
     terminal.press('Enter');
     await terminal.waitFor((screen) => !/Things have moved since/.test(screen));
   }
-  const said = /[✔✖] (?:Done|Failed) after .*/.exec(terminal.screen())?.[0] ?? '';
+  const result = /[✔✖] (?:Done|Failed) after .*/.exec(terminal.screen())?.[0] ?? '';
   terminal.press('Esc');
   await terminal.waitFor((screen) => !/(Done|Failed) after/.test(screen));
-  return said;
+  return result;
 }
 
 /** Types the new setting, checks the diff and sends it. */
@@ -43,8 +43,8 @@ async function setMaxConnections(terminal: PtyTerminal, before: number, after: n
 }
 
 /** The new setting is pending a restart on every member. */
-const allWait = (screen: string): boolean => (screen.match(/pending restart/g) ?? []).length >= 3;
-const nobodyWaits = (screen: string): boolean => !/pending restart/.test(screen);
+const allPendingRestart = (screen: string): boolean => (screen.match(/pending restart/g) ?? []).length >= 3;
+const nonePendingRestart = (screen: string): boolean => !/pending restart/.test(screen);
 
 test('restarts a replica, edits max_connections, shows the pending restart and reverts the setting, all by keyboard', async () => {
   const { report } = await status();
@@ -54,7 +54,7 @@ test('restarts a replica, edits max_connections, shows the pending restart and r
   const before = report.patroni?.members[0]?.postgres.maxConnections ?? 0;
   expect(before).toBeGreaterThan(0);
 
-  const terminal = openTerminal({ args: ours });
+  const terminal = openTerminal({ args: projectArgs });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/● OK/, 15_000);
   terminal.press('4');
@@ -66,19 +66,19 @@ test('restarts a replica, edits max_connections, shows the pending restart and r
 
   terminal.press('3');
   await setMaxConnections(terminal, before, before + 10);
-  await terminal.waitFor(allWait, 20_000);
+  await terminal.waitFor(allPendingRestart, 20_000);
   if (inject('thorough')) {
     await choose(terminal, 'pending', 'Restart pending');
     expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
-    await terminal.waitFor(nobodyWaits);
+    await terminal.waitFor(nonePendingRestart);
   }
   await setMaxConnections(terminal, before + 10, before);
   if (inject('thorough')) {
-    await terminal.waitFor(allWait, 20_000);
+    await terminal.waitFor(allPendingRestart, 20_000);
     await choose(terminal, 'pending', 'Restart pending');
     expect(await confirm(terminal, 'restart')).toMatch(/✔ Done after/);
   }
-  await terminal.waitFor(nobodyWaits, 20_000);
+  await terminal.waitFor(nonePendingRestart, 20_000);
 
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);

@@ -1,8 +1,8 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
 import { openTerminal } from '../helpers/pty.ts';
-import { ensureStack, ours } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { ensureStack, projectArgs } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -75,7 +75,7 @@ test('--version and --help work without a stack and start quickly', async () => 
     shown.push((await runCli(['--version'])).ms);
   }
   // Compare with the startup time of Node itself, which varies from 40 to 250 ms on a shared machine.
-  within(Math.min(...shown), 4 * Math.min(...bare));
+  expectWithinMs(Math.min(...shown), 4 * Math.min(...bare));
 });
 
 test('prints a single report instead of the UI when there is no terminal', async () => {
@@ -94,14 +94,14 @@ test('on a dumb terminal it suggests the status command and changes no terminal 
 });
 
 test('a terminal without UTF-8 shows the same information in ASCII', async () => {
-  const terminal = openTerminal({ args: ours, env: { LANG: 'C', LC_ALL: 'C' } });
+  const terminal = openTerminal({ args: projectArgs, env: { LANG: 'C', LC_ALL: 'C' } });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/etcd1 .*leader|follower/, 15_000);
   expect(terminal.screen()).toMatch(/^[\x20-\x7e\n]*$/);
 });
 
 test('with NO_COLOR the output has no colour codes and still shows the verdict', async () => {
-  const terminal = openTerminal({ args: ours, env: { NO_COLOR: '1' } });
+  const terminal = openTerminal({ args: projectArgs, env: { NO_COLOR: '1' } });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/OK|DEGRADED|DOWN/, 15_000);
   expect(terminal.sent()).not.toMatch(/\x1b\[[0-9;]*(3[0-7]|4[0-7]|9[0-7]|10[0-7]|[34]8;)[0-9;]*m/);

@@ -1,16 +1,16 @@
 import { beforeAll, describe, expect, inject, onTestFinished, test } from 'vitest';
 import { commandLines } from '../helpers/command-lines.ts';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { broken, containerOf, ensureStack, eventually, ours } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { containerOf, ensureStack, eventually, injectFaultForTest, projectArgs } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
 const times = inject('thorough') ? 10 : 2;
 
 /** Starts paws-top and waits until the panes show data. */
-async function opened(): Promise<PtyTerminal> {
-  const terminal = openTerminal({ args: ours });
+async function startWithData(): Promise<PtyTerminal> {
+  const terminal = openTerminal({ args: projectArgs });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/patroni\d ★ +leader +running/, 15_000);
   return terminal;
@@ -39,7 +39,7 @@ async function passwords(): Promise<readonly string[]> {
 test('opening a shell and psql repeatedly works, and the screen and terminal modes are restored each time', async () => {
   const secrets = await passwords();
   expect(secrets.length).toBeGreaterThan(4);
-  const terminal = await opened();
+  const terminal = await startWithData();
   terminal.press('3');
   const known = [/● OK/, /· writable · TL/, /│ redis\d +replica +up/]; // PostgreSQL responds last
   await terminal.waitFor((screen) => known.every((part) => part.test(screen)), 15_000);
@@ -49,11 +49,11 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
     before = skeleton(terminal.screen());
     terminal.press(key);
   };
-  const whole = async () => {
+  const expectScreenRestored = async () => {
     const isBack = terminal.waitFor((screen) => skeleton(screen) === before, 5_000);
     // If something such as a role changed in the meantime, compare with a second instance of the UI instead.
     await isBack.catch(async () => {
-      const other = await opened();
+      const other = await startWithData();
       other.press('3');
       await eventually(() => expect(skeleton(terminal.screen())).toBe(skeleton(other.screen())), 10_000);
       await other.close();
@@ -67,7 +67,7 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
     terminal.press(`echo $((${time} * 1111))\r`);
     await terminal.waitFor(new RegExp(`\\n${time * 1111}\\n[^\\n]*\\$$`)); // also wait for the next prompt, so that it receives Ctrl+D
     terminal.press('^D');
-    await whole();
+    await expectScreenRestored();
     open('E');
     await terminal.waitFor(/psql on patroni1; \\q or Ctrl\+D returns to paws-top[^$]*postgres=#$/);
     terminal.press(`select ${time} * 1001 as answer;\r`);
@@ -78,12 +78,12 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
       for (const secret of secrets) expect(running).not.toContain(secret);
     }
     terminal.press('\\q\r');
-    await whole();
+    await expectScreenRestored();
   }
-  const left = terminal.press('q');
+  const quitAt = terminal.press('q');
   const exit = await terminal.exit;
   expect(exit.code).toBe(0);
-  within(exit.at - left, 1_000);
+  expectWithinMs(exit.at - quitAt, 1_000);
   expect(terminal.leftovers()).toEqual([]);
   expect(terminal.unread()).toBe('');
   for (const secret of secrets) expect(terminal.sent()).not.toContain(secret);
@@ -91,7 +91,7 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
 
 test('the consoles of the other systems show their initial output, and connection strings hide their passwords', async () => {
   const secrets = await passwords();
-  const terminal = await opened();
+  const terminal = await startWithData();
   const open = async (keys: string, answer: RegExp, leave: string) => {
     terminal.press(keys);
     await terminal.waitFor(answer);
@@ -111,13 +111,13 @@ test('the consoles of the other systems show their initial output, and connectio
 });
 
 test('if the container dies while its console is open, the screen is restored and shows why', async () => {
-  const terminal = await opened();
+  const terminal = await startWithData();
   terminal.press('e');
   await terminal.waitFor(/bash on backend[\s\S]*\$$/);
   // Also enable the modes that a killed editor would leave on.
   terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
   await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 2_000);
-  const undo = await broken('kill', 'backend');
+  const undo = await injectFaultForTest('kill', 'backend');
   await terminal.waitFor(/bash on backend ended: the container ended with exit status 137/);
   expect(terminal.screen()).toMatch(/ Containers ──[\s\S]*q quit/);
   await eventually(() => (withoutAlive(terminal).join() === modes.join() ? true : null), 1_000);
@@ -132,14 +132,14 @@ describe('a signal while a console is open ends the console and restores the ter
     ['SIGHUP', 129],
   ] as const) {
     test(name, async () => {
-      const terminal = await opened();
+      const terminal = await startWithData();
       terminal.press('3E');
       await terminal.waitFor(/postgres=#$/);
-      const left = now();
+      const quitAt = now();
       terminal.signal(name);
       const exit = await terminal.exit;
       expect(exit.code).toBe(code);
-      within(exit.at - left, 1_500);
+      expectWithinMs(exit.at - quitAt, 1_500);
       expect(terminal.leftovers()).toEqual([]);
     });
   }

@@ -1,16 +1,16 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { readHistory } from '../../source/drills/report/history.ts';
-import { leftovers, mark, resultOf } from '../helpers/drill.ts';
+import { findDrillLeftovers, resultOf, testProcessMarker } from '../helpers/drill.ts';
 import { now, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
-import { containerOf, ensureStack, healthy, ours, status } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { containerOf, ensureStack, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
 /** Starts the UI on a healthy stack and filters the drill menu to one drill. */
-async function choosing(id: string): Promise<PtyTerminal> {
-  await healthy();
-  const terminal = openTerminal({ args: ours, env: mark });
+async function openDrillMenuAt(id: string): Promise<PtyTerminal> {
+  await waitUntilHealthy();
+  const terminal = openTerminal({ args: projectArgs, env: testProcessMarker });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/● OK/, 15_000);
   terminal.press('!');
@@ -26,7 +26,7 @@ async function choosing(id: string): Promise<PtyTerminal> {
 test('runs redis-failover by keyboard, from the menu to the verdict and back to the overview', async () => {
   const { report: before } = await status();
   const master = before.redis?.master ?? '';
-  const terminal = await choosing('redis-failover');
+  const terminal = await openDrillMenuAt('redis-failover');
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`Type ${master} and press Enter`));
   expect(terminal.screen()).toMatch(/Predicted: Redis takes writes again after/);
@@ -53,11 +53,11 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   await terminal.waitFor(/Drill ── redis-failover/);
 
   await terminal.waitFor(/ PASSED · /, 60_000);
-  const said = terminal.screen();
-  expect(said).toMatch(/App +● http:\S+\/health (went on answering|answered again)/);
-  expect(said).toMatch(/two members took writes side by side for \d+(\.\d)? s/);
-  expect(said).toMatch(/\d+ of \d+ acknowledged writes lost \(asynchronous/);
-  expect(said).toMatch(new RegExp(`${master} led before, redis\\d after`));
+  const resultScreen = terminal.screen();
+  expect(resultScreen).toMatch(/App +● http:\S+\/health (went on answering|answered again)/);
+  expect(resultScreen).toMatch(/two members took writes side by side for \d+(\.\d)? s/);
+  expect(resultScreen).toMatch(/\d+ of \d+ acknowledged writes lost \(asynchronous/);
+  expect(resultScreen).toMatch(new RegExp(`${master} led before, redis\\d after`));
 
   terminal.press('Esc');
   await terminal.waitFor(/Break something/);
@@ -86,11 +86,11 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   expect(writes.viaOldPrimary.acked).toBeGreaterThan(0);
   const { report: after } = await status();
   expect(after.redis).toMatchObject({ verdict: 'ok', master: leaderAfter });
-  expect(await leftovers()).toEqual([]);
+  expect(await findDrillLeftovers()).toEqual([]);
 });
 
 test('Ctrl+C during a drill heals the fault, restores the terminal and exits within 15 s', async () => {
-  const terminal = await choosing('patroni-leader-pause');
+  const terminal = await openDrillMenuAt('patroni-leader-pause');
   terminal.press('Enter');
   await terminal.waitFor(/Type patroni\d and press Enter/);
   const leader = /Type (patroni\d)/.exec(terminal.screen())?.[1] ?? '';
@@ -100,14 +100,14 @@ test('Ctrl+C during a drill heals the fault, restores the terminal and exits wit
   const container = await containerOf(leader);
   expect((await container.inspect()).State.Paused).toBe(true);
 
-  const left = now();
+  const interruptedAt = now();
   terminal.press('^C');
   const { code, at } = await terminal.exit;
-  process.stdout.write(`ended ${Math.round(at - left)} ms after Ctrl+C\n`);
+  process.stdout.write(`ended ${Math.round(at - interruptedAt)} ms after Ctrl+C\n`);
   expect(code).toBe(0);
-  within(at - left, 15_000);
+  expectWithinMs(at - interruptedAt, 15_000);
   expect((await container.inspect()).State.Paused).toBe(false);
   expect(terminal.leftovers()).toEqual([]);
-  await healthy();
-  expect(await leftovers()).toEqual([]);
+  await waitUntilHealthy();
+  expect(await findDrillLeftovers()).toEqual([]);
 });

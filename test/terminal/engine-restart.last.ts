@@ -2,9 +2,15 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { now, openTerminal } from '../helpers/pty.ts';
-import { docker, ensureStack, eventually, healthy, ours } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
-import { counting, follow, gaps, linesOf, program } from '../logs/follow-containers.ts';
+import { docker, ensureStack, eventually, projectArgs, waitUntilHealthy } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
+import {
+  countingScript,
+  countLoggedLines,
+  findSequenceGaps,
+  follow,
+  startScriptContainer,
+} from '../logs/follow-containers.ts';
 
 beforeAll(ensureStack);
 
@@ -31,21 +37,21 @@ function daemon() {
   };
 }
 
-const answers = () =>
+const isEngineUp = () =>
   docker.ping().then(
     () => true,
     () => false,
   );
 
 test('the UI reports an engine restart, keeps running and recovers, and a log resumes without gaps', async () => {
-  const container = await program('engine', counting(1_000, 600));
-  const terminal = openTerminal({ args: ours });
+  const container = await startScriptContainer('engine', countingScript(1_000, 600));
+  const terminal = openTerminal({ args: projectArgs });
   const engine = daemon();
   onTestFinished(async () => {
     await terminal.close();
-    if (!(await answers())) engine.start();
-    await eventually(async () => ((await answers()) ? true : null), 60_000);
-    await healthy();
+    if (!(await isEngineUp())) engine.start();
+    await eventually(async () => ((await isEngineUp()) ? true : null), 60_000);
+    await waitUntilHealthy();
   }, 200_000);
   const log = follow('engine');
   const ran = (run: number) => log.texts().filter((text) => text.startsWith(`${run} `)).length;
@@ -54,33 +60,36 @@ test('the UI reports an engine restart, keeps running and recovers, and a log re
 
   await engine.stop();
   const stopped = now();
-  const said = await terminal.waitFor(/reconnecting/i, 10_000);
-  within(said - stopped, 2_000);
+  const reportedAt = await terminal.waitFor(/reconnecting/i, 10_000);
+  expectWithinMs(reportedAt - stopped, 2_000);
   await eventually(() => log.following.trouble, 5_000);
   expect(log.state()).toBe('lost');
 
   engine.start();
-  await eventually(async () => ((await answers()) ? true : null), 60_000);
+  await eventually(async () => ((await isEngineUp()) ? true : null), 60_000);
   const returned = now();
-  const truth = await terminal.waitFor((screen) => !/reconnecting/i.test(screen) && /etcd1/.test(screen), 10_000);
-  within(truth - returned, 5_000);
+  const reconnectedAt = await terminal.waitFor(
+    (screen) => !/reconnecting/i.test(screen) && /etcd1/.test(screen),
+    10_000,
+  );
+  expectWithinMs(reconnectedAt - returned, 5_000);
 
   // The container stopped with the engine. Its log continues when it is started again.
   await container.start();
   await eventually(() => (ran(1) > 100 ? true : null), 15_000);
   expect(log.following.trouble).toBe(null);
   await container.kill();
-  const wrote = await linesOf(container);
+  const wrote = await countLoggedLines(container);
   await eventually(() => (log.texts().length >= wrote ? true : null), 10_000);
   expect(log.texts()).toHaveLength(wrote);
-  expect(gaps(log.texts())).toEqual([]);
+  expect(findSequenceGaps(log.texts())).toEqual([]);
   expect(log.notes()).toContain('restarted');
 
   const ok = await terminal.waitFor(/\bOK\b/, 100_000);
   process.stdout.write(
-    `engine: said after ${Math.round(said - stopped)} ms, true after ${Math.round(truth - returned)}, ok after ${Math.round(ok - returned)}\n`,
+    `engine: said after ${Math.round(reportedAt - stopped)} ms, true after ${Math.round(reconnectedAt - returned)}, ok after ${Math.round(ok - returned)}\n`,
   );
-  within(ok - returned, 60_000);
+  expectWithinMs(ok - returned, 60_000);
 
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);

@@ -2,11 +2,11 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';
-import type { View } from '../../source/monitor/types.ts';
+import type { StackView } from '../../source/monitor/types.ts';
 import type { Report } from '../../source/stack/report.ts';
 import { survey } from '../../source/systems/find/survey.ts';
-import { broken, containerOf, ensureStack, eventually, project, status } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { containerOf, ensureStack, eventually, injectFaultForTest, project, status } from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 const intervalMs = 1_000;
 
@@ -18,7 +18,7 @@ const rowsOf = (report: Report): readonly Row[] =>
   [report.etcd, report.patroni, report.redis, report.sentinel].flatMap((system) => [...(system?.members ?? [])]);
 
 /** Starts a monitor configured as in the UI and returns a growing list of the views it publishes. */
-async function watching() {
+async function recordViews() {
   const monitor = createMonitor({
     connect: () => connectEngine({ host: null, env: process.env }),
     survey: (engine, details) => survey(engine, details, { project }),
@@ -28,11 +28,11 @@ async function watching() {
     now: Date.now,
   });
   const views: { readonly at: number; readonly rows: readonly Row[] }[] = [];
-  const look = () => {
-    const view: View | null = monitor.store.get();
+  const record = () => {
+    const view: StackView | null = monitor.store.get();
     if (view !== null) views.push({ at: Date.now(), rows: rowsOf(view.report) });
   };
-  monitor.store.subscribe(look);
+  monitor.store.subscribe(record);
   monitor.start();
   onTestFinished(() => monitor.stop());
   await eventually(() => {
@@ -52,9 +52,9 @@ const victimsIn = ({ etcd, patroni, redis }: Report): readonly string[] => [
 
 test('paused members become stale and then failed, without delaying the readings of other members', async () => {
   const victims = victimsIn((await status()).report);
-  const views = await watching();
+  const views = await recordViews();
   const first = views.length;
-  const mends = await Promise.all(victims.map((victim) => broken('pause', victim)));
+  const undos = await Promise.all(victims.map((victim) => injectFaultForTest('pause', victim)));
   const paused = Date.now();
   const since = () => views.slice(first);
 
@@ -63,13 +63,13 @@ test('paused members become stale and then failed, without delaying the readings
       () => since().find(({ rows }) => readingOf(rows, victim) === 'failed')?.at ?? null,
       5_000,
     );
-    within(failedAt - paused, 3_000);
+    expectWithinMs(failedAt - paused, 3_000);
   }
   // Keep them paused for longer, so that any queue of probes behind the unresponsive members would show.
   await eventually(() => (Date.now() - paused > 6_000 ? true : null), 7_000);
   const shown = since();
 
-  await Promise.all(mends.map((mend) => mend()));
+  await Promise.all(undos.map((undo) => undo()));
   // A Sentinel that was paused stays passive for 30 s (TILT mode). Restarting it avoids that.
   await (await containerOf('sentinel2')).restart({ t: 2 });
 

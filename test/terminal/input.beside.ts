@@ -2,11 +2,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { cli, openTerminal, type PtyTerminal } from '../helpers/pty.ts';
 
 /** Replays the demo, which needs no engine, in a terminal where a dead program left mouse and focus reports enabled. */
-async function opened(...flags: readonly string[]): Promise<PtyTerminal> {
-  const left = String.raw`printf '\033[?1003h\033[?1006h\033[?1004h'; exec "$0" "$@"`;
+async function startReplay(...flags: readonly string[]): Promise<PtyTerminal> {
+  const enableReports = String.raw`printf '\033[?1003h\033[?1006h\033[?1004h'; exec "$0" "$@"`;
   const terminal = openTerminal({
     command: 'sh',
-    args: ['-c', left, process.execPath, cli, 'replay', 'demo', ...flags],
+    args: ['-c', enableReports, process.execPath, cli, 'replay', 'demo', ...flags],
     env: { DOCKER_HOST: 'unix:///nowhere/docker.sock' },
   });
   onTestFinished(() => terminal.close());
@@ -18,7 +18,7 @@ async function opened(...flags: readonly string[]): Promise<PtyTerminal> {
 }
 
 /** Whether the screen shows the panes as before, with no layer or message on top. */
-const calmAs = (before: string) => (screen: string) => {
+const isUnchangedFrom = (before: string) => (screen: string) => {
   const lines = screen.split('\n');
   return (
     lines[0] === before.split('\n')[0] && /^╭1 Containers/.test(lines[1] ?? '') && /^ ,\. /.test(lines.at(-1) ?? '')
@@ -40,7 +40,7 @@ test.each([
 ])(
   'leftover reporting modes are disabled unless they are needed, and all are off after exit: $flags',
   async ({ flags, reported }) => {
-    const terminal = await opened(...flags);
+    const terminal = await startReplay(...flags);
     expect(terminal.leftovers().filter((what) => what.includes('reports'))).toEqual(reported);
     terminal.press('q');
     expect((await terminal.exit).code).toBe(0);
@@ -50,14 +50,14 @@ test.each([
 );
 
 test('clicks select and the wheel scrolls, whether reports arrive whole, split or mixed with keys', async () => {
-  const terminal = await opened();
+  const terminal = await startReplay();
   const before = terminal.screen();
   terminal.press(`${mouseAt(terminal, 'etcd3     follower')}\r`);
   await terminal.waitFor(/etcd3 ── /);
   terminal.press(mouseAt(terminal, 'etcd3 ── ', 65));
   await terminal.waitFor(/─ 4–\d+ of \d+/);
   terminal.press('Esc');
-  await terminal.waitFor(calmAs(before));
+  await terminal.waitFor(isUnchangedFrom(before));
   const [click = '', ...rest] = mouseAt(terminal, 'patroni2    replica').match(/.{1,4}/gs) ?? [];
   for (const piece of [click, ...rest, mouseAt(terminal, 'patroni2    replica', 65), '\r']) {
     terminal.press(piece);
@@ -78,14 +78,14 @@ const reports = [
 ];
 
 test('unsolicited terminal reports are ignored, whether they arrive whole, split or mixed with keys', async () => {
-  const terminal = await opened();
+  const terminal = await startReplay();
   const before = terminal.screen();
   /** Once later keys have taken effect, everything sent before them has been read. */
   const unchanged = async (): Promise<void> => {
     terminal.press('?');
     await terminal.waitFor(/Keys/);
     terminal.press('?');
-    await terminal.waitFor(calmAs(before));
+    await terminal.waitFor(isUnchangedFrom(before));
   };
   for (const report of reports) terminal.press(report);
   await unchanged();
@@ -103,7 +103,7 @@ test('unsolicited terminal reports are ignored, whether they arrive whole, split
 });
 
 test('mouse reports that are still in flight on exit do not reach the shell', async () => {
-  const terminal = await opened();
+  const terminal = await startReplay();
   // Simulate the inertial scrolling of a trackpad.
   const wheel = setInterval(() => {
     if (terminal.leftovers().includes('mouse reports')) terminal.press('\x1b[<65;5;5M');

@@ -2,17 +2,17 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { lineOf, startGenerator } from '../helpers/log-generator.ts';
+import { generatedLinePattern, startGenerator } from '../helpers/log-generator.ts';
 import { now } from '../helpers/pty.ts';
 import { selectService } from '../helpers/select-service.ts';
 import { ensureStack } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
 /** Returns the sequence numbers of the generator's lines as they appear in the text. */
 const numbersIn = (text: string): number[] =>
-  [...text.matchAll(new RegExp(lineOf, 'g'))].map(([, number]) => Number(number));
+  [...text.matchAll(new RegExp(generatedLinePattern, 'g'))].map(([, number]) => Number(number));
 const newestIn = (screen: string): number => Math.max(-1, ...numbersIn(screen));
 const newCount = (screen: string): number => Number(/paused · ([\d ,]+) new/.exec(screen)?.[1]?.replace(/\D/g, ''));
 const isContiguous = (numbers: readonly number[]): boolean =>
@@ -37,8 +37,8 @@ test('a log of 2,000 lines per second can be followed, searched, paused and save
     const numbers = numbersIn(screen);
     return newestIn(screen) > first + 4_000 && numbers.length > 20 && isContiguous(numbers);
   });
-  const [, , at] = [...terminal.screen().matchAll(new RegExp(lineOf, 'g'))].at(-1) ?? [];
-  within(later - Number(at), 1_000);
+  const [, , at] = [...terminal.screen().matchAll(new RegExp(generatedLinePattern, 'g'))].at(-1) ?? [];
+  expectWithinMs(later - Number(at), 1_000);
 
   // Every thousandth line is an error.
   terminal.press('/');
@@ -72,11 +72,11 @@ test('a log of 2,000 lines per second can be followed, searched, paused and save
   expect(saved[0]).toBe(0);
   expect(isContiguous(saved)).toBe(true);
 
-  const left = now();
+  const quitAt = now();
   terminal.press('^C');
   const exit = await terminal.exit;
   expect(exit.code).toBe(0);
-  within(exit.at - left, 1_000);
+  expectWithinMs(exit.at - quitAt, 1_000);
   expect(terminal.leftovers()).toEqual([]);
   // No terminal reply is left unread to appear at the shell prompt.
   expect(terminal.unread()).toBe('');

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openTerminal } from '../helpers/pty.ts';
-import { ensureStack, ours } from '../helpers/stack.ts';
+import { ensureStack, projectArgs } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
@@ -16,7 +16,7 @@ function momentOf(screen: string): number | null {
 test('keys step back and forward through history, changes are refused in the past, and R records to a file', async () => {
   const state = await mkdtemp(join(tmpdir(), 'paws-past-'));
   onTestFinished(() => rm(state, { recursive: true, force: true }));
-  const terminal = openTerminal({ args: [...ours, '--interval', '500'], env: { XDG_STATE_HOME: state } });
+  const terminal = openTerminal({ args: [...projectArgs, '--interval', '500'], env: { XDG_STATE_HOME: state } });
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/● OK/, 15_000);
   terminal.press('R');

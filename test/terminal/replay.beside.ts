@@ -32,14 +32,14 @@ test('replay demo starts immediately without an engine, and keys jump between in
 });
 
 test('without a terminal or with --json, replay prints a single report for the given time', async () => {
-  const [replayed, asked] = await Promise.all(
+  const [replayed, fromStatus] = await Promise.all(
     [
       ['replay', 'demo'],
       ['status', '--from', 'demo'],
-    ].map((words) => runCli([...words, '--at', '+5s', '--json'], { env })),
+    ].map((commandArgs) => runCli([...commandArgs, '--at', '+5s', '--json'], { env })),
   );
   expect(replayed).toMatchObject({ code: 0, stderr: '' });
-  expect(replayed?.stdout).toBe(asked?.stdout);
+  expect(replayed?.stdout).toBe(fromStatus?.stdout);
   expect((await runCli(['replay', 'demo'], { env })).stdout).toMatch(/^OK +paws/);
   expect((await runCli(['events', '--from', 'demo'], { env })).stdout).toMatch(/incident patroni\d killed/);
   expect((await runCli(['drill', '--from', 'demo'], { env })).stdout).toMatch(/^PASSED +patroni-leader-kill/);

@@ -1,6 +1,6 @@
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openTerminal } from '../helpers/pty.ts';
-import { ensureStack, ours } from '../helpers/stack.ts';
+import { ensureStack, projectArgs } from '../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
@@ -21,7 +21,7 @@ function isTidy(screen: string, rows: number): boolean {
 }
 
 test('redraws completely after each resize: 120×40, 80×24, 60×15, too small, and back', async () => {
-  const terminal = openTerminal({ args: ours, columns: 120, rows: 40 });
+  const terminal = openTerminal({ args: projectArgs, columns: 120, rows: 40 });
   onTestFinished(() => terminal.close());
   const all = (screen: string) => everything.every((pattern) => pattern.test(screen));
   await terminal.waitFor((screen) => all(screen) && isTidy(screen, 40), 15_000);

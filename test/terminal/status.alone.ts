@@ -1,12 +1,21 @@
 import { beforeAll, expect, test } from 'vitest';
 import { runCli } from '../helpers/cli.ts';
-import { broken, containerOf, ensureStack, eventually, healthy, okReport, ours, status } from '../helpers/stack.ts';
-import { within } from '../helpers/within.ts';
+import {
+  containerOf,
+  ensureStack,
+  eventually,
+  injectFaultForTest,
+  okReport,
+  projectArgs,
+  status,
+  waitUntilHealthy,
+} from '../helpers/stack.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 beforeAll(ensureStack);
 
 test('reports the healthy full stack as JSON', async () => {
-  await healthy();
+  await waitUntilHealthy();
   const report = await okReport();
   expect(report).toMatchObject({ schema: 1, stack: 'paws', profile: 'full' });
   expect(report.containers.filter(({ state }) => state === 'running')).toHaveLength(13);
@@ -32,7 +41,7 @@ test('the output of status contains no passwords', async () => {
   const { Config } = await (await containerOf('patroni1')).inspect();
   const secrets = Config.Env.flatMap((entry) => (/PASSWORD=(.+)/.exec(entry)?.[1] ? [entry.split('=')[1] ?? ''] : []));
   expect(secrets.length).toBeGreaterThan(3);
-  const printed = await Promise.all([runCli(['status', '--json', ...ours]), runCli(['status', ...ours])]);
+  const printed = await Promise.all([runCli(['status', '--json', ...projectArgs]), runCli(['status', ...projectArgs])]);
   for (const { stdout, stderr } of printed) {
     for (const secret of secrets) expect(`${stdout}${stderr}`).not.toContain(secret);
   }
@@ -40,27 +49,27 @@ test('the output of status contains no passwords', async () => {
 
 test('status names a killed replica and exits 1 within 2 s, then exits 0 once it is started again', async () => {
   const replica = (await status()).report.patroni?.members.find(({ role }) => role === 'replica')?.name ?? '';
-  const undo = await broken('kill', replica);
+  const undo = await injectFaultForTest('kill', replica);
   const killed = performance.now();
   const { code, stdout } = await eventually(async () => {
-    const result = await runCli(['status', ...ours]);
+    const result = await runCli(['status', ...projectArgs]);
     return result.code === 1 ? result : null;
   }, 2_000);
-  within(performance.now() - killed, 2_000);
+  expectWithinMs(performance.now() - killed, 2_000);
   expect(code).toBe(1);
   expect(stdout).toContain(replica);
   await undo();
-  await healthy();
+  await waitUntilHealthy();
 });
 
 test('status reports no quorum and exits 2 with two etcd members stopped, then exits 0 once they are started', async () => {
-  const undoOne = await broken('stop', 'etcd1');
-  const undoOther = await broken('stop', 'etcd2');
+  const undoOne = await injectFaultForTest('stop', 'etcd1');
+  const undoOther = await injectFaultForTest('stop', 'etcd2');
   const { stdout } = await eventually(async () => {
-    const result = await runCli(['status', ...ours]);
+    const result = await runCli(['status', ...projectArgs]);
     return result.code === 2 ? result : null;
   }, 10_000);
   expect(stdout).toMatch(/no quorum/i);
   await Promise.all([undoOne(), undoOther()]);
-  await healthy();
+  await waitUntilHealthy();
 });

@@ -2,15 +2,15 @@ import { expect, test } from 'vitest';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { memberOf } from '../../source/systems/kit/pane.ts';
 import { initialState } from '../../source/ui/layers.ts';
-import { contentOf } from '../../source/ui/overview/overview.ts';
+import { paneContentOf } from '../../source/ui/overview/overview.ts';
 import { paneOf } from '../../source/ui/overview/panes.ts';
 import { healthySnapshot, now, redisAddress } from '../helpers/snapshots.ts';
 import { viewOf } from '../screens/screen.ts';
 
 const keysOf = (pane: string, snapshot: Snapshot) =>
-  contentOf(
+  paneContentOf(
     paneOf(pane),
-    { state: initialState, now } as Parameters<typeof contentOf>[1],
+    { state: initialState, now } as Parameters<typeof paneContentOf>[1],
     viewOf(snapshot),
   ).sections.flatMap(({ keys }) => keys);
 

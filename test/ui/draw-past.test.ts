@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import { themeFor } from '../../source/text/theme.ts';
 import { draw } from '../../source/ui/frame/draw.ts';
-import { bodyOf } from '../../source/ui/frame/layered.ts';
-import type { Model } from '../../source/ui/frame/screen.ts';
+import { drawLayers } from '../../source/ui/frame/layered.ts';
+import type { ScreenModel } from '../../source/ui/frame/screen.ts';
 import { initialState, type UiState } from '../../source/ui/layers.ts';
 import { eventOf } from '../helpers/events.ts';
 import { having, healthySnapshot, now, stopped } from '../helpers/snapshots.ts';
@@ -36,7 +36,7 @@ const recorded = { since: now - minute, bytes: 123_456_789 };
 const play = { name: `${'映像'.repeat(30)}.paws`, speed: 0.25, at: now, range, moves: false };
 const drills = { plans: () => [], progress: progress(), journal: [] };
 
-const times: readonly (Partial<Model> & { readonly state: UiState })[] = [
+const times: readonly (Partial<ScreenModel> & { readonly state: UiState })[] = [
   { state: past, clock: now + 100 * minute },
   { state: { ...past, note: { text: note, trouble: false } }, clock: now + 1_000, recorded },
   { state: past, clock: now + 1_000, recorded, drills },
@@ -45,14 +45,14 @@ const times: readonly (Partial<Model> & { readonly state: UiState })[] = [
   { state, recorded },
 ];
 
-const bare: Omit<Model, 'columns' | 'rows' | 'theme' | 'state'> = {
+const bare: Omit<ScreenModel, 'columns' | 'rows' | 'theme' | 'state'> = {
   view,
   now,
   refreshing: true,
   readOnly: true,
   drills: null,
   leaving: false,
-  layered: bodyOf,
+  layered: drawLayers,
   logs: null,
   actions: null,
   connections: null,
@@ -96,8 +96,8 @@ test.each([
   [{ speed: 1 }, /REPLAY demo +stopped +1h 30m of 1h 31m/],
   [{ speed: 8 }, /REPLAY demo +stopped 8x/],
   [{ speed: 1, at: range.to }, /REPLAY demo +ended/],
-])('the header shows whether a replay is playing, its speed and whether it has ended: %o', (said, expected) => {
-  const at = { ...play, name: 'demo', ...said };
+])('the header shows whether a replay is playing, its speed and whether it has ended: %o', (playback, expected) => {
+  const at = { ...play, name: 'demo', ...playback };
   const theme = themeFor({ LANG: 'C.UTF-8', NO_COLOR: '1' });
   const [header] = draw({ ...bare, columns: 120, rows: 40, theme, state: replay, now: at.at, play: at }).lines;
   expect(header?.replaceAll(/\u001b\[\d+m/g, '')).toMatch(expected);

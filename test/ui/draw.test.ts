@@ -1,15 +1,15 @@
 import stringWidth from 'string-width';
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import type { View } from '../../source/monitor/types.ts';
+import type { StackView } from '../../source/monitor/types.ts';
 import type { DrillProgress } from '../../source/systems/kit/drills/types.ts';
 import { themeFor } from '../../source/text/theme.ts';
 import { draw } from '../../source/ui/frame/draw.ts';
-import { bodyOf } from '../../source/ui/frame/layered.ts';
+import { drawLayers } from '../../source/ui/frame/layered.ts';
 import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { logsModel } from '../../source/ui/logs/log.ts';
-import { openedLog, told } from '../../source/ui/logs/state-logs.ts';
-import { insert } from '../../source/ui/state.ts';
+import { openLogLayer, withLogMessage } from '../../source/ui/logs/state-logs.ts';
+import { insertText } from '../../source/ui/state.ts';
 import { eventOf } from '../helpers/events.ts';
 import {
   container,
@@ -34,8 +34,8 @@ import {
   setting,
   target,
 } from '../screens/fake-actions.ts';
-import { cascade, done, lane, leftover, plan, progress, result } from '../screens/fake-drills.ts';
-import { fakeLogs, nasty } from '../screens/fake-logs.ts';
+import { cascade, done, lane, plan, progress, result, unhealedEntry } from '../screens/fake-drills.ts';
+import { fakeLogs, hostileLines } from '../screens/fake-logs.ts';
 import { viewOf } from '../screens/screen.ts';
 
 const base = healthySnapshot();
@@ -51,7 +51,7 @@ const events: readonly StackEvent[] = Array.from({ length: 90 }, (_, id) =>
   }),
 );
 
-const views: Record<string, View | null> = {
+const views: Record<string, StackView | null> = {
   nothing: null,
   healthy: viewOf(base, events),
   troubled: viewOf(
@@ -91,38 +91,41 @@ const states: Record<string, UiState> = {
   sort: { ...initialState, pane: 'patroni', layers: [{ kind: 'sort', index: 1 }] },
 };
 
-const wordy = '数据库 😀 '.repeat(20);
-const odd = plan({ missing: [wordy], confirm: wordy, on: wordy.slice(0, 60) });
+const longWideText = '数据库 😀 '.repeat(20);
+const odd = plan({ missing: [longWideText], confirm: longWideText, on: longWideText.slice(0, 60) });
 const drillStates: Record<string, UiState> = {
   drills: { ...initialState, drills: true, layers: [{ kind: 'drills', drill: 'cascade', filter: '' }] },
   none: { ...initialState, drills: true, typing: true, layers: [{ kind: 'drills', drill: null, filter: '数' }] },
-  confirm: { ...initialState, layers: [{ kind: 'confirm', plan: plan(), typed: wordy, trouble: { kind: 'wrong' } }] },
+  confirm: {
+    ...initialState,
+    layers: [{ kind: 'confirm', plan: plan(), typed: longWideText, trouble: { kind: 'wrong' } }],
+  },
   moved: {
     ...initialState,
-    layers: [{ kind: 'confirm', plan: cascade, typed: '', trouble: { kind: 'moved', from: wordy } }],
+    layers: [{ kind: 'confirm', plan: cascade, typed: '', trouble: { kind: 'moved', from: longWideText } }],
   },
   missing: { ...initialState, layers: [{ kind: 'confirm', plan: odd, typed: '', trouble: null }] },
   drill: { ...initialState, layers: [{ kind: 'drill', top: null }] },
   scrolled: { ...initialState, layers: [{ kind: 'drill', top: 7 }] },
   asking: { ...initialState, layers: [{ kind: 'heal', stage: 'asking', said: [] }] },
-  healed: { ...initialState, layers: [{ kind: 'heal', stage: 'done', said: [wordy] }] },
+  healed: { ...initialState, layers: [{ kind: 'heal', stage: 'done', said: [longWideText] }] },
   leave: { ...initialState, layers: [{ kind: 'leave' }] },
 };
 const drillProgress: Record<string, DrillProgress | null> = {
   none: null,
   writing: progress({ lanes: {} }, null),
-  recovering: progress({ plan: cascade, waitsFor: wordy, lanes: { redis: lane('a'.repeat(500)) } }, 99_000),
+  recovering: progress({ plan: cascade, waitsFor: longWideText, lanes: { redis: lane('a'.repeat(500)) } }, 99_000),
   done: done({
     healed: false,
     verdict: 'failed',
-    why: wordy,
-    systems: [result({ failures: [wordy], leaderAfter: null })],
+    why: longWideText,
+    systems: [result({ failures: [longWideText], leaderAfter: null })],
   }),
   bare: done({ verdict: 'not-run', systems: [] }, { report: null, timeline: [] }),
 };
 
 const theme = themeFor({ LANG: 'C.UTF-8' });
-const nothingElse = { layered: bodyOf, actions: null, connections: null, doctor: null, leaving: false };
+const nothingElse = { layered: drawLayers, actions: null, connections: null, doctor: null, leaving: false };
 
 for (const [what, view] of Object.entries(views)) {
   test(`every line is as wide as the terminal, at any size, on every screen: ${what}`, { timeout: 30_000 }, () => {
@@ -153,7 +156,7 @@ for (const [what, view] of Object.entries(views)) {
 
 for (const [what, shown] of Object.entries(drillProgress)) {
   test(`likewise everything of drills: ${what}`, { timeout: 30_000 }, () => {
-    const drills = { plans: () => [plan(), odd, cascade], progress: shown, journal: [leftover] };
+    const drills = { plans: () => [plan(), odd, cascade], progress: shown, journal: [unhealedEntry] };
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
       for (const rows of [15, 24, 60]) {
         for (const [name, state] of Object.entries(drillStates)) {
@@ -170,14 +173,17 @@ for (const [what, shown] of Object.entries(drillProgress)) {
 
 test('every line is as wide as the terminal on all log screens', { timeout: 30_000 }, () => {
   const services = ['数据库 😀 很长的名字很长的名字', ...Array.from({ length: 40 }, (_, index) => `service${index}`)];
-  const lines = nasty.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
+  const lines = hostileLines.map((line, index) => ({ ...line, service: services[index % services.length] ?? '' }));
   const logs = fakeLogs(lines, { services, trouble: 'the engine does not answer: '.repeat(10) });
-  const log = insert({ ...openedLog({ ...initialState, logs: true }, null, null), typing: true }, 'x'.repeat(300));
+  const log = insertText(
+    { ...openLogLayer({ ...initialState, logs: true }, null, null), typing: true },
+    'x'.repeat(300),
+  );
   const over = (layer: Layer): UiState => ({ ...log, typing: false, layers: [...log.layers, layer] });
   const long = `/tmp/${'路径/'.repeat(100)}a.log`;
   const logStates: Record<string, UiState> = {
     typing: log,
-    told: told({ ...log, typing: false }, `saved 12 lines to ${long}`),
+    told: withLogMessage({ ...log, typing: false }, `saved 12 lines to ${long}`),
     wrapped: { ...log, typing: false, logLook: { ...log.logLook, wrap: true, stamps: 'full' } },
     levels: over({ kind: 'log-levels', index: 2, changed: false }),
     services: over({ kind: 'log-services', index: 40, changed: true }),
@@ -201,22 +207,30 @@ test('every line is as wide as the terminal on all log screens', { timeout: 30_0
 test('every line is as wide as the terminal on all action screens', { timeout: 30_000 }, async () => {
   const actions = fakeActions();
   await actions.refresh();
-  const subjects = [target('patroni1'), { ...target('patroni2'), name: wordy }];
-  const about = { action: remove, targets: subjects, input: '', left: [wordy], index: 0, top: 3, typed: wordy };
+  const subjects = [target('patroni1'), { ...target('patroni2'), name: longWideText }];
+  const about = {
+    action: remove,
+    targets: subjects,
+    input: '',
+    left: [longWideText],
+    index: 0,
+    top: 3,
+    typed: longWideText,
+  };
   const dialog = {
     kind: 'action',
     ...about,
-    preview: preview({ effects: [wordy], literal: [wordy] }),
-    trouble: wordy,
+    preview: preview({ effects: [longWideText], literal: [longWideText] }),
+    trouble: longWideText,
   } as const;
   const states: Record<string, Layer> = {
     menu: { kind: 'actions', of: 'selection', subjects, index: 2, filter: '', note: null },
-    nothing: { kind: 'actions', of: 'selection', subjects, index: 0, filter: '数', note: wordy },
-    profiles: { kind: 'actions', of: 'profiles', subjects: [], index: 99, filter: '', note: wordy },
-    ask: { kind: 'action-ask', action: setting, targets: subjects, typed: wordy, trouble: wordy },
+    nothing: { kind: 'actions', of: 'selection', subjects, index: 0, filter: '数', note: longWideText },
+    profiles: { kind: 'actions', of: 'profiles', subjects: [], index: 99, filter: '', note: longWideText },
+    ask: { kind: 'action-ask', action: setting, targets: subjects, typed: longWideText, trouble: longWideText },
     looking: { ...dialog, preview: null },
     dialog,
-    refused: { ...dialog, preview: preview({ refused: wordy }) },
+    refused: { ...dialog, preview: preview({ refused: longWideText }) },
     plan: { ...dialog, action: setting, preview: planPreview, top: 999 },
     progress: { kind: 'action-progress', top: null, from: null },
     scrolled: { kind: 'action-progress', top: 2, from: null },
@@ -224,8 +238,12 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
     palette: { kind: 'palette', index: 5, filter: 're' },
   };
   const marks = { marks: { containers: ['paws-etcd1-1'], redis: ['redis:redis1', 'sentinel:sentinel1'] } };
-  const steps = [...running().steps, { at: now, text: wordy }];
-  for (const progress of [null, running({ steps, targets: subjects }), ended({ result: wordy, stage: 'failed' })]) {
+  const steps = [...running().steps, { at: now, text: longWideText }];
+  for (const progress of [
+    null,
+    running({ steps, targets: subjects }),
+    ended({ result: longWideText, stage: 'failed' }),
+  ]) {
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
       for (const rows of [15, 24, 60]) {
         for (const [name, layer] of Object.entries(states)) {

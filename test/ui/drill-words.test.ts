@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { Fault } from '../../source/systems/kit/drills/types.ts';
 import {
-  faultWords,
-  healing,
-  statements,
-  systemOf,
+  describeFaults,
+  describeHealing,
+  drillTargetSystem,
+  summarizeFaults,
   toleranceSentences,
   toleranceText,
 } from '../../source/ui/drills/drill-words.ts';
@@ -29,10 +29,10 @@ test('every fault is described in a sentence that names the member and its conta
     { kind: 'redis-switchover' },
     { kind: 'etcd-move-leader' },
   ];
-  const said = faults.flatMap((fault) => statements(plan({ fault })));
-  expect(said).toHaveLength(faults.length);
-  expect(new Set(said).size).toBe(faults.length);
-  for (const sentence of said) expect(sentence).toMatch(/^[A-Z].*patroni2 \(container paws-patroni2-1\).*\.$/);
+  const sentences = faults.flatMap((fault) => describeFaults(plan({ fault })));
+  expect(sentences).toHaveLength(faults.length);
+  expect(new Set(sentences).size).toBe(faults.length);
+  for (const sentence of sentences) expect(sentence).toMatch(/^[A-Z].*patroni2 \(container paws-patroni2-1\).*\.$/);
 });
 
 test('tolerance use is counted per member, and exceeding the tolerance is reported', () => {
@@ -49,21 +49,22 @@ test('tolerance use is counted per member, and exceeding the tolerance is report
 });
 
 test('describes when the fault is healed', () => {
-  const of = (hold: 'recovered' | 'none' | { ms: number }) => healing({ ...plan().drill, hold }, plan().predictions);
+  const of = (hold: 'recovered' | 'none' | { ms: number }) =>
+    describeHealing({ ...plan().drill, hold }, plan().predictions);
   expect(of('recovered')).toMatch(/as soon as writes go on, at the latest after 60 s/);
   expect(of({ ms: 30_000 })).toMatch(/after 30 s/);
   expect(of('none')).toMatch(/Nothing has to be mended/);
 });
 
 test('summarizes the faults and their targets', () => {
-  expect(faultWords(cascade)).toBe('kill of etcd1, patroni2 and redis1');
-  expect(faultWords(plan({ fault: { kind: 'delay', ms: 100, jitterMs: 0 } }))).toBe('delay of 100 ms on patroni2');
+  expect(summarizeFaults(cascade)).toBe('kill of etcd1, patroni2 and redis1');
+  expect(summarizeFaults(plan({ fault: { kind: 'delay', ms: 100, jitterMs: 0 } }))).toBe('delay of 100 ms on patroni2');
   const two = [...plan().breaks, { fault: { kind: 'pause' } as const, targets: [target('redis1')] }];
-  expect(faultWords(plan({ breaks: two }))).toBe('kill of patroni2; pause of redis1');
+  expect(summarizeFaults(plan({ breaks: two }))).toBe('kill of patroni2; pause of redis1');
 });
 
 test('finds the target system of a drill, even before its targets are resolved', () => {
-  expect(systemOf(plan())).toBe('patroni');
-  expect(systemOf(cascade)).toBeNull();
-  expect(systemOf(plan({ breaks: [{ fault: { kind: 'kill' }, targets: [] }] }))).toBe('patroni');
+  expect(drillTargetSystem(plan())).toBe('patroni');
+  expect(drillTargetSystem(cascade)).toBeNull();
+  expect(drillTargetSystem(plan({ breaks: [{ fault: { kind: 'kill' }, targets: [] }] }))).toBe('patroni');
 });

@@ -1,6 +1,6 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
-import type { Graph } from '../../source/monitor/types.ts';
+import type { MetricGraph } from '../../source/monitor/types.ts';
 import { type PlotOptions, plot } from '../../source/text/graph.ts';
 import { scaleFor } from '../../source/text/graph-scale.ts';
 import { widthOf } from '../../source/text/text.ts';
@@ -16,8 +16,8 @@ const options: PlotOptions = {
   level: false,
   binary: false,
 };
-const graphOf = (points: Graph['points'], to = now): Graph => ({ stepMs: 1_000, to, points });
-const rowsOf = (points: Graph['points'], more: Partial<PlotOptions> = {}, to = now): readonly string[] =>
+const graphOf = (points: MetricGraph['points'], to = now): MetricGraph => ({ stepMs: 1_000, to, points });
+const rowsOf = (points: MetricGraph['points'], more: Partial<PlotOptions> = {}, to = now): readonly string[] =>
   plot(graphOf(points, to), { ...options, ...more })?.rows ?? [];
 
 describe('a graph', () => {
@@ -91,12 +91,12 @@ describe('a graph', () => {
 });
 
 describe('a scale', () => {
-  const figure = { floor: 10, level: false, binary: false };
+  const metric = { floor: 10, level: false, binary: false };
   test('starts at zero and ends at a round number no lower than the floor', () => {
-    const tops = [0, 3, 10, 11, 53, 99, 101, 1_200].map((highest) => scaleFor(0, highest, figure).top);
+    const tops = [0, 3, 10, 11, 53, 99, 101, 1_200].map((highest) => scaleFor(0, highest, metric).top);
     expect(tops).toEqual([10, 10, 10, 15, 60, 100, 150, 1_500]);
-    expect(scaleFor(5, 9, figure).bottom).toBe(0);
-    expect([5_000, 1_025, 900].map((highest) => scaleFor(0, highest, { ...figure, binary: true }).top)).toEqual([
+    expect(scaleFor(5, 9, metric).bottom).toBe(0);
+    expect([5_000, 1_025, 900].map((highest) => scaleFor(0, highest, { ...metric, binary: true }).top)).toEqual([
       6_144, 1_536, 1_024,
     ]);
   });

@@ -3,11 +3,11 @@ import { render, Text, useInput } from 'ink';
 import { createElement } from 'react';
 import { afterAll, expect, test } from 'vitest';
 import { chordsOf } from '../../source/keys/chord.ts';
-import { resolve } from '../../source/keys/resolve.ts';
+import { resolveChord } from '../../source/keys/resolve.ts';
 import { bindings } from '../../source/keys/table.ts';
 import type { Binding } from '../../source/keys/types.ts';
-import { listenIn } from '../../source/ui/listen.ts';
-import { within } from '../helpers/within.ts';
+import { interceptTerminalReports } from '../../source/ui/listen.ts';
+import { expectWithinMs } from '../helpers/within.ts';
 
 /** The bytes that a terminal sends for each key (xterm in its normal modes). */
 const sent: Record<string, string> = {
@@ -30,11 +30,11 @@ const sent: Record<string, string> = {
 const bytesOf = (chord: string): string =>
   sent[chord] ?? (chord.startsWith('ctrl+') ? String.fromCharCode(chord.charCodeAt(5) - 96) : chord);
 
-let heard: ((chords: readonly string[]) => void) | null = null;
+let onChords: ((chords: readonly string[]) => void) | null = null;
 const reports: string[] = [];
 
 function Listener() {
-  useInput((input, key) => heard?.(chordsOf(input, key)));
+  useInput((input, key) => onChords?.(chordsOf(input, key)));
   return createElement(Text, null, 'listening');
 }
 
@@ -48,12 +48,12 @@ const app = render(createElement(Listener), {
   interactive: true,
 });
 afterAll(() => app.unmount());
-listenIn(stdin as unknown as NodeJS.ReadStream, (report) => reports.push(report));
+interceptTerminalReports(stdin as unknown as NodeJS.ReadStream, (report) => reports.push(report));
 await app.waitUntilRenderFlush();
 
 function press(bytes: string): Promise<readonly string[]> {
   const { promise, resolve: settle } = Promise.withResolvers<readonly string[]>();
-  heard = settle;
+  onChords = settle;
   stdin.write(bytes);
   return promise;
 }
@@ -61,9 +61,9 @@ function press(bytes: string): Promise<readonly string[]> {
 for (const binding of bindings as readonly Binding[]) {
   for (const chord of binding.chords) {
     test(`${chord} in ${binding.scope} is ${binding.id}, through the bytes a terminal sends`, async () => {
-      const [seen] = await press(bytesOf(chord));
-      expect(seen).toBe(chord);
-      const resolved = resolve(chord, [binding.scope]);
+      const [received] = await press(bytesOf(chord));
+      expect(received).toBe(chord);
+      const resolved = resolveChord(chord, [binding.scope]);
       expect(resolved).toEqual({ binding });
     });
   }
@@ -82,7 +82,7 @@ test('terminal reports are not read as keys, whether in a burst, split, or direc
     const chords: string[] = [];
     reports.length = 0;
     await new Promise<void>((resolve) => {
-      heard = (more) => {
+      onChords = (more) => {
         chords.push(...more);
         if (more.includes('q')) resolve();
       };
@@ -96,5 +96,5 @@ test('terminal reports are not read as keys, whether in a burst, split, or direc
 test('a lone Esc is delivered without noticeable delay', async () => {
   const pressed = performance.now();
   expect(await press('\x1b')).toEqual(['esc']);
-  within(performance.now() - pressed, 60);
+  expectWithinMs(performance.now() - pressed, 60);
 });

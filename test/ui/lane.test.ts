@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { laneGroup, laneSpans } from '../../source/ui/frame/lane.ts';
+import { laneSpans, slicesPerGlyph } from '../../source/ui/frame/lane.ts';
 import { lane } from '../screens/fake-drills.ts';
 
 const text = (...[of, options]: Parameters<typeof laneSpans>) =>
@@ -30,8 +30,8 @@ test('a whole lane fits any width, and no glyph spans the injection', () => {
       expect(band).toMatch(/^█+│✖+ *$/);
     }
   }
-  expect(laneGroup(lane('a'.repeat(116)), 116)).toBe(2);
-  expect(laneGroup(lane('a'.repeat(115)), 116)).toBe(1);
+  expect(slicesPerGlyph(lane('a'.repeat(116)), 116)).toBe(2);
+  expect(slicesPerGlyph(lane('a'.repeat(115)), 116)).toBe(1);
 });
 
 test('a group of acknowledged and failed writes is not drawn as fully acknowledged', () => {

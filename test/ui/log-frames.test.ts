@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import type { Finder } from '../../source/logs/types.ts';
+import type { LogFinder } from '../../source/logs/types.ts';
 import { fakeLogs } from '../screens/fake-logs.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
 const line = (number: number) => ({ ago: 1_000 - number, service: 'etcd1', text: `line ${number}.` });
-const questions = (raw: string): number => raw.split('\x1b[5n').length - 1;
+const countQueries = (raw: string): number => raw.split('\x1b[5n').length - 1;
 
 async function opened() {
   const logs = fakeLogs([line(0)]);
   const screen = await openScreen({ logs });
-  return { logs, screen, asked: () => questions(screen.raw()) };
+  return { logs, screen, asked: () => countQueries(screen.raw()) };
 }
 
 test('status queries are sent only after log frames', async () => {
@@ -46,8 +46,8 @@ test('lines that arrive in quick succession are drawn in one frame, 120 ms after
   logs.put([line(1)]);
   await screen.until(/line 1\./);
   // Wait for the reply first, or the time advanced below would count as link latency.
-  const isAsked = () => screen.raw().lastIndexOf('\x1b[5n') > screen.raw().lastIndexOf('line 1.');
-  await expect.poll(() => isAsked() && asked() === screen.replies(), { timeout: 3_000 }).toBe(true);
+  const isQuerySent = () => screen.raw().lastIndexOf('\x1b[5n') > screen.raw().lastIndexOf('line 1.');
+  await expect.poll(() => isQuerySent() && asked() === screen.replies(), { timeout: 3_000 }).toBe(true);
   const timers = screen.timers();
   for (let number = 2; number < 50; number += 1) logs.put([line(number)]);
   screen.pass(119);
@@ -79,7 +79,7 @@ test('a search result is drawn as soon as it arrives', async () => {
   const logs = fakeLogs([line(0)]);
   const listeners = new Set<() => void>();
   let caughtUp = false;
-  const finder: Finder = {
+  const finder: LogFinder = {
     ...logs.finder,
     get state() {
       const { state } = logs.finder;

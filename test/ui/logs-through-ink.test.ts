@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
-import type { Logs } from '../../source/logs/types.ts';
+import type { LogPipeline } from '../../source/logs/types.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 import { type FakeLine, type FakeLogsOptions, failover, fakeLogs } from '../screens/fake-logs.ts';
@@ -21,14 +21,14 @@ const numbered = (count: number, from = 0) =>
     text: `line ${from + index}.`,
   }));
 
-async function opened(lines: readonly FakeLine[] = failover, options: FakeLogsOptions = {}) {
+async function openWithLogs(lines: readonly FakeLine[] = failover, options: FakeLogsOptions = {}) {
   const logs = fakeLogs(lines, options);
   const screen = await openScreen({ logs, view: viewOf(healthySnapshot(), events) });
   return { logs, screen };
 }
 
 test("l opens and follows the selected row's log in every pane, and closing it stops the streams", async () => {
-  const { logs, screen } = await opened();
+  const { logs, screen } = await openWithLogs();
   for (const [pane, services] of [
     ['', ['etcd1']],
     ['2jj', ['etcd3']],
@@ -45,7 +45,7 @@ test("l opens and follows the selected row's log in every pane, and closing it s
 });
 
 test("a member's log opens from its details, and Esc returns to them", async () => {
-  const { logs, screen } = await opened();
+  const { logs, screen } = await openWithLogs();
   screen.type('3\rm');
   await screen.until(/Logs ── patroni1/);
   expect(logs.chosen).toEqual([['patroni1']]);
@@ -54,7 +54,7 @@ test("a member's log opens from its details, and Esc returns to them", async () 
 });
 
 test('J jumps from an event to all logs at that time, and back to the nearest event', async () => {
-  const { logs, screen } = await opened();
+  const { logs, screen } = await openWithLogs();
   screen.type('5kkJ');
   const around = await screen.until(/Logs ── all 13 services · paused/);
   expect(around).toMatch(/── killed/);
@@ -69,7 +69,7 @@ test('J jumps from an event to all logs at that time, and back to the nearest ev
 });
 
 test('J on the events screen opens the logs around the selected event', async () => {
-  const { logs, screen } = await opened();
+  const { logs, screen } = await openWithLogs();
   screen.type('vkkJ');
   expect(await screen.until(/Logs ── all 13 services · paused/)).toMatch(/── killed/);
   screen.type('\x1b');
@@ -80,7 +80,7 @@ test('J on the events screen opens the logs around the selected event', async ()
 });
 
 test('the jump to a time keeps adjusting while the backlog is being read', async () => {
-  const { logs, screen } = await opened([], { states: { patroni3: 'reading' } });
+  const { logs, screen } = await openWithLogs([], { states: { patroni3: 'reading' } });
   screen.type('5gJ');
   await screen.until(/Logs ── all 13 services · following/);
   logs.put([{ ago: 12_000, service: 'patroni1', text: 'right after' }]);
@@ -95,7 +95,7 @@ test('the jump to a time keeps adjusting while the backlog is being read', async
 });
 
 test('hits are counted while a search is typed, and an invalid pattern shows an error immediately', async () => {
-  const { logs, screen } = await opened();
+  const { logs, screen } = await openWithLogs();
   screen.type('lsa\r/leader(');
   await screen.until(/\/leader\(▏.*not a regular expression/);
   screen.type('\x7f');
@@ -109,7 +109,7 @@ test('hits are counted while a search is typed, and an invalid pattern shows an 
 });
 
 test('the footer shows only the keys that are currently enabled', async () => {
-  const { screen } = await opened();
+  const { screen } = await openWithLogs();
   expect(screen.text()).not.toMatch(/F only matches/);
   screen.type('l');
   const plain = await screen.until(/f follow/);
@@ -121,7 +121,7 @@ test('the footer shows only the keys that are currently enabled', async () => {
 });
 
 test('each key in a burst acts on the result of the previous one, even while lines arrive', async () => {
-  const { logs, screen } = await opened(numbered(3_000));
+  const { logs, screen } = await openWithLogs(numbered(3_000));
   screen.type('l');
   await screen.until(/line 2999\./);
   logs.put(numbered(500, 3_000));
@@ -136,10 +136,10 @@ test('each key in a burst acts on the result of the previous one, even while lin
 test('^S saves the shown lines to a file and reports its path', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-log-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  const { screen } = await opened(numbered(50));
+  const { screen } = await openWithLogs(numbered(50));
   screen.type('l/line 4\rF\x13');
-  const asked = await screen.until(/Save all lines that are shown/);
-  expect(asked).toMatch(/paws-logs-20260115-210411\.log▏/);
+  const saveDialog = await screen.until(/Save all lines that are shown/);
+  expect(saveDialog).toMatch(/paws-logs-20260115-210411\.log▏/);
   screen.type(`\x15${folder}/none/a.log\r`);
   await screen.until(/not saved: there is no folder/);
   screen.type(`W\x15${folder}/a.json\r`);
@@ -152,7 +152,7 @@ test('^S saves the shown lines to a file and reports its path', async () => {
 });
 
 test('an invalid time shows an error in the prompt', async () => {
-  const { screen } = await opened(numbered(50));
+  const { screen } = await openWithLogs(numbered(50));
   screen.type('lT25:00\r');
   await screen.until(/✖ a time is 21:04/);
   screen.type('\x1521:03:11.200\r');
@@ -163,7 +163,7 @@ test('an invalid time shows an error in the prompt', async () => {
 });
 
 test('a marker appears among the lines, and clearing empties the buffer', async () => {
-  const { logs, screen } = await opened(numbered(50));
+  const { logs, screen } = await openWithLogs(numbered(50));
   screen.type('lM');
   await screen.until(/── marker 21:04:11\.000 ──/);
   screen.type('\x0c');
@@ -172,7 +172,7 @@ test('a marker appears among the lines, and clearing empties the buffer', async 
 });
 
 test('the palette offers the log commands while a log is open', async () => {
-  const { screen } = await opened();
+  const { screen } = await openWithLogs();
   screen.type('l:');
   await screen.until(/: ▏/);
   screen.type('go to time');
@@ -182,7 +182,7 @@ test('the palette offers the log commands while a log is open', async () => {
 });
 
 test('input that arrives while the first log is loading is queued and keeps its order', async () => {
-  const made = Promise.withResolvers<Logs>();
+  const made = Promise.withResolvers<LogPipeline>();
   const screen = await openScreen({ logs: () => made.promise });
   screen.type('l/leader\rk');
   screen.type('\x1b[200~pasted\x1b[201~');

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import type { StackEvent } from '../../source/base/events.ts';
 import { themeFor } from '../../source/text/theme.ts';
 import { draw } from '../../source/ui/frame/draw.ts';
-import { bodyOf } from '../../source/ui/frame/layered.ts';
-import type { Model } from '../../source/ui/frame/screen.ts';
+import { drawLayers } from '../../source/ui/frame/layered.ts';
+import type { ScreenModel } from '../../source/ui/frame/screen.ts';
 import { initialState, type Layer, type UiState } from '../../source/ui/layers.ts';
 import { logsModel } from '../../source/ui/logs/log.ts';
-import { openedLog } from '../../source/ui/logs/state-logs.ts';
-import { clicked, wheeled } from '../../source/ui/state-mouse.ts';
+import { openLogLayer } from '../../source/ui/logs/state-logs.ts';
+import { reduceClick, reduceWheel } from '../../source/ui/state-mouse.ts';
 import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 import { fakeActions, leaderPreview, restart, target } from '../screens/fake-actions.ts';
@@ -37,7 +37,7 @@ await actions.refresh();
 
 const over = (...layers: Layer[]): UiState => ({ ...initialState, drills: true, logs: true, actions: true, layers });
 const about = { targets: [target('patroni2')], input: '', left: [], top: 0, typed: '', trouble: null };
-const following = openedLog({ ...initialState, logs: true }, null, null);
+const following = openLogLayer({ ...initialState, logs: true }, null, null);
 const states: Record<string, UiState> = {
   panes: initialState,
   'one pane': { ...initialState, zoomed: true, pane: 'redis' },
@@ -57,7 +57,7 @@ const wraps: ReadonlySet<string> = new Set(['events', 'wrapped log']);
 
 const view = viewOf(healthySnapshot(), events);
 const frame = (state: UiState, [columns, rows]: readonly [number, number]) => {
-  const model: Model = {
+  const model: ScreenModel = {
     view,
     state,
     columns,
@@ -67,7 +67,7 @@ const frame = (state: UiState, [columns, rows]: readonly [number, number]) => {
     readOnly: false,
     theme: themeFor({ LANG: 'C.UTF-8' }),
     drills: { plans: () => [plan(), redisKill, cascade], progress: null, journal: [] },
-    layered: bodyOf,
+    layered: drawLayers,
     logs: logsModel(logs),
     actions: { list: actions.list, progress: null },
     connections: null,
@@ -104,7 +104,7 @@ for (const [name, state] of Object.entries(states)) {
         for (const column of name === 'panes' ? [6, Math.floor(size[0] * 0.7)] : [6]) {
           const spot = before.shown.spotAt(row, column);
           if (spot === null) continue;
-          const after = clicked(state, spot, before.shown);
+          const after = reduceClick(state, spot, before.shown);
           expect(after.layers.map(({ kind }) => kind)).toEqual(state.layers.map(({ kind }) => kind));
           if (spot.pane === null ? spot.index === null : spot.key === null) continue;
           const clickedOn = wraps.has(name) ? beginning(before.lines, row) : plain(before.lines[row]);
@@ -124,7 +124,7 @@ for (const [name, state] of Object.entries(states)) {
 
 test('the wheel moves a selection by one row and text by three lines, and stops at the ends', () => {
   const size = [120, 40] as const;
-  const turned = (state: UiState, by: 1 | -1) => wheeled(state, by, frame(state, size).shown);
+  const turned = (state: UiState, by: 1 | -1) => reduceWheel(state, by, frame(state, size).shown);
   expect(pickedIn(frame(turned(initialState, 1), size).lines)).toMatch(/^etcd2/);
   expect(turned(over({ kind: 'help', top: 0, filter: '' }), 1).layers).toEqual([{ kind: 'help', top: 3, filter: '' }]);
   expect(turned(over({ kind: 'help', top: 2, filter: '' }), -1).layers).toEqual([{ kind: 'help', top: 0, filter: '' }]);
@@ -138,10 +138,10 @@ test('scrolling a log up pauses following, and scrolling down to the newest line
   let state = following;
   expect(lastLine(state)).toBe('199');
   for (const expected of ['196', '193']) {
-    state = wheeled(state, -1, frame(state, size).shown);
+    state = reduceWheel(state, -1, frame(state, size).shown);
     expect(lastLine(state)).toBe(expected);
   }
-  for (let turn = 0; turn < 3; turn += 1) state = wheeled(state, 1, frame(state, size).shown);
+  for (let turn = 0; turn < 3; turn += 1) state = reduceWheel(state, 1, frame(state, size).shown);
   expect(state).toEqual(following);
 });
 
@@ -150,7 +150,7 @@ test('the mouse has no effect in a confirmation dialog', () => {
   const { shown } = frame(confirm, [80, 24]);
   for (let row = 0; row < 24; row += 1) {
     const spot = shown.spotAt(row, 10);
-    if (spot !== null) expect(clicked(confirm, spot, shown)).toBe(confirm);
+    if (spot !== null) expect(reduceClick(confirm, spot, shown)).toBe(confirm);
   }
-  expect(wheeled(confirm, 1, shown)).toBe(confirm);
+  expect(reduceWheel(confirm, 1, shown)).toBe(confirm);
 });

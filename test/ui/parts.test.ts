@@ -1,10 +1,10 @@
 import stringWidth from 'string-width';
 import { describe, expect, test } from 'vitest';
 import { filterFor, fuzzyScore } from '../../source/text/filter.ts';
-import { paintEnds, paintLine, span } from '../../source/text/spans.ts';
+import { paintLeftAndRight, paintLine, span } from '../../source/text/spans.ts';
 import { sparkline } from '../../source/text/sparkline.ts';
-import { type Column, type Sort, section } from '../../source/text/table.ts';
-import { clean, cut, ending, fill, wrap } from '../../source/text/text.ts';
+import { type Column, createTableSection, type Sort } from '../../source/text/table.ts';
+import { padToWidth, sanitizeText, truncateEnd, truncateStart, wrap } from '../../source/text/text.ts';
 import { themeFor } from '../../source/text/theme.ts';
 import { layoutFor } from '../../source/ui/overview/layout.ts';
 
@@ -25,18 +25,19 @@ const samples = [
 describe('text', () => {
   test('is padded to exactly the requested width for any input', () => {
     for (const sample of samples) {
-      for (let columns = 0; columns < 12; columns += 1) expect(stringWidth(fill(clean(sample), columns))).toBe(columns);
+      for (let columns = 0; columns < 12; columns += 1)
+        expect(stringWidth(padToWidth(sanitizeText(sample), columns))).toBe(columns);
     }
   });
 
   test('is truncated with an ellipsis only if it is too long', () => {
-    expect(cut('abcdef', 6)).toBe('abcdef');
-    expect(cut('abcdef', 5)).toBe('abcd…');
-    expect(cut('数据库', 5)).toBe('数据…');
-    expect(cut('数据库', 4)).toBe('数…');
-    expect(ending('abcdef', 6)).toBe('abcdef');
-    expect(ending('abcdef', 5)).toBe('…cdef');
-    expect(ending('a数据库', 6)).toBe('…据库');
+    expect(truncateEnd('abcdef', 6)).toBe('abcdef');
+    expect(truncateEnd('abcdef', 5)).toBe('abcd…');
+    expect(truncateEnd('数据库', 5)).toBe('数据…');
+    expect(truncateEnd('数据库', 4)).toBe('数…');
+    expect(truncateStart('abcdef', 6)).toBe('abcdef');
+    expect(truncateStart('abcdef', 5)).toBe('…cdef');
+    expect(truncateStart('a数据库', 6)).toBe('…据库');
   });
 
   test('wraps between words, and inside a word that is too long', () => {
@@ -46,7 +47,7 @@ describe('text', () => {
   });
 
   test('has escape sequences and control characters removed', () => {
-    expect(clean('a\u001b[31mb\u0007\u0000c\u202ed')).toBe('abcd');
+    expect(sanitizeText('a\u001b[31mb\u0007\u0000c\u202ed')).toBe('abcd');
   });
 });
 
@@ -56,7 +57,7 @@ describe('lines', () => {
       expect(stringWidth(paintLine([span('数据'), span('bold', 'strong'), span('x'.repeat(30))], columns, theme))).toBe(
         columns,
       );
-      expect(stringWidth(paintEnds([span('left')], [span('right')], columns, theme))).toBe(columns);
+      expect(stringWidth(paintLeftAndRight([span('left')], [span('right')], columns, theme))).toBe(columns);
     }
   });
 });
@@ -90,7 +91,7 @@ describe('tables', () => {
     { name: 'a', value: 11 },
   ];
   const table = (sort?: { column: string; descending: boolean }) =>
-    section({ columns, rows, key: (row) => row.name, trouble: () => null, sort });
+    createTableSection({ columns, rows, key: (row) => row.name, trouble: () => null, sort });
   const text = (spans: readonly { text: string }[]) => spans.map((part) => part.text).join('');
 
   test('drop the least important column when narrow, and never exceed the width', () => {
@@ -121,22 +122,22 @@ describe('tables', () => {
     const wide = columns.map((column) => (column.id === 'name' ? column : { ...column, title: 'FULL', width: 4 }));
     for (const width of [16, 44, 80]) {
       const sortedBy = (sort?: Sort) =>
-        section({ columns: wide, rows, key: (row) => row.name, trouble: () => null, sort }).header(width);
+        createTableSection({ columns: wide, rows, key: (row) => row.name, trouble: () => null, sort }).header(width);
       expect(text(sortedBy({ column: 'value', descending: true }))).toMatch(/^NAME +FULL *↓FULL$/);
       expect(stringWidth(text(sortedBy({ column: 'value', descending: true })))).toBe(stringWidth(text(sortedBy())));
     }
   });
 
   test('show the longest problem wording that fits', () => {
-    const troubled = section({
+    const withProblems = createTableSection({
       columns,
       rows,
       key: (row) => row.name,
       trouble: () => [span('a long story'), span('short')],
       sort: undefined,
     });
-    expect(text(troubled.row(0, 40))).toMatch(/a long story/);
-    expect(text(troubled.row(0, 14))).toMatch(/short/);
+    expect(text(withProblems.row(0, 40))).toMatch(/a long story/);
+    expect(text(withProblems.row(0, 14))).toMatch(/short/);
   });
 });
 

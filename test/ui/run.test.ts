@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import type { View } from '../../source/monitor/types.ts';
+import type { StackView } from '../../source/monitor/types.ts';
 import { openScreen, viewOf } from '../screens/screen.ts';
 
 describe('every exit path restores the terminal and returns the matching exit code', () => {
@@ -9,14 +9,14 @@ describe('every exit path restores the terminal and returns the matching exit co
     expect(screen.leftovers()).toContain('alternate screen');
     screen.type('q');
     expect(await screen.ended).toBe(0);
-    await settled(screen);
+    await expectTerminalRestored(screen);
   });
 
   test('Ctrl+C, even while typing', async () => {
     const screen = await openScreen();
     screen.type('/abc\x03');
     expect(await screen.ended).toBe(0);
-    await settled(screen);
+    await expectTerminalRestored(screen);
   });
 
   test('Ctrl+C, even after a key whose screen never finishes loading', async () => {
@@ -24,14 +24,14 @@ describe('every exit path restores the terminal and returns the matching exit co
     screen.type('lj');
     screen.type('\x03');
     expect(await screen.ended).toBe(0);
-    await settled(screen);
+    await expectTerminalRestored(screen);
   });
 
   test('a rendering error, which is then printed', async () => {
     const screen = await openScreen();
-    screen.show({ ...viewOf(), report: null } as unknown as View);
+    screen.show({ ...viewOf(), report: null } as unknown as StackView);
     expect(await screen.ended).toBe(1);
-    await settled(screen);
+    await expectTerminalRestored(screen);
     expect(screen.errors()).toMatch(/TypeError/);
   });
 
@@ -78,6 +78,6 @@ test('process listeners are removed on exit', async () => {
 });
 
 /** Waits until the final output has reached the emulator and restored its modes. */
-async function settled(screen: Awaited<ReturnType<typeof openScreen>>): Promise<void> {
+async function expectTerminalRestored(screen: Awaited<ReturnType<typeof openScreen>>): Promise<void> {
   await expect.poll(() => screen.leftovers()).toEqual([]);
 }

@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import type { Intent } from '../../source/keys/types.ts';
 import {
+  emptyLayout,
   filterOf,
   initialState,
-  nothingShown,
-  type Shown,
+  type ScreenLayout,
   selectedKey,
-  settled,
   type UiState,
+  withSelectionPinned,
 } from '../../source/ui/layers.ts';
-import { openedLog } from '../../source/ui/logs/state-logs.ts';
-import { insert, reduce } from '../../source/ui/state.ts';
-import { isEnabled, scopesOf } from '../../source/ui/state-keys.ts';
+import { openLogLayer } from '../../source/ui/logs/state-logs.ts';
+import { insertText, reduce } from '../../source/ui/state.ts';
+import { isIntentEnabled, scopesOf } from '../../source/ui/state-keys.ts';
 
-const shown: Shown = {
-  ...nothingShown,
+const shown: ScreenLayout = {
+  ...emptyLayout,
   panes: ['containers', 'etcd', 'patroni', 'redis', 'timeline'],
   keys: ['a', 'b', 'c', 'd', 'e'],
   page: 2,
@@ -38,8 +38,8 @@ describe('moving', () => {
   });
 
   test('keeps the selected row when rows are reordered, and the position when the row disappears', () => {
-    const state = settled(press(initialState, { ui: 'move', by: 2 }), shown.keys);
-    expect(settled(state, shown.keys)).toBe(state);
+    const state = withSelectionPinned(press(initialState, { ui: 'move', by: 2 }), shown.keys);
+    expect(withSelectionPinned(state, shown.keys)).toBe(state);
     expect(selectedKey(state, ['c', 'a'])).toBe('c');
     expect(selectedKey(state, ['a', 'b', 'd', 'e'])).toBe('d');
     expect(selectedKey(state, ['a', 'b'])).toBe('b');
@@ -47,11 +47,11 @@ describe('moving', () => {
   });
 
   test('pins the default selection once shown, and selects the first match if a filter hides it', () => {
-    const state = settled(press(initialState, { ui: 'jump', to: 'last' }), shown.keys);
-    expect(selectedKey(insert(press(state, { ui: 'filter' }), 'x'), ['a', 'b'])).toBe('a');
-    expect(selectedKey(settled(initialState, shown.keys), ['b', 'a'])).toBe('a');
+    const state = withSelectionPinned(press(initialState, { ui: 'jump', to: 'last' }), shown.keys);
+    expect(selectedKey(insertText(press(state, { ui: 'filter' }), 'x'), ['a', 'b'])).toBe('a');
+    expect(selectedKey(withSelectionPinned(initialState, shown.keys), ['b', 'a'])).toBe('a');
     const timeline = press(initialState, { ui: 'pane', to: 'timeline' });
-    expect(settled(timeline, shown.keys)).toBe(timeline);
+    expect(withSelectionPinned(timeline, shown.keys)).toBe(timeline);
   });
 
   test('selects the newest event in the timeline until the user moves', () => {
@@ -66,7 +66,7 @@ describe('moving', () => {
 
 describe('panes', () => {
   test('Tab cycles through the panes, skipping those that the stack does not have', () => {
-    const some: Shown = { ...shown, panes: ['containers', 'redis', 'timeline'] };
+    const some: ScreenLayout = { ...shown, panes: ['containers', 'redis', 'timeline'] };
     const next = reduce(initialState, { ui: 'pane-step', by: 1 }, some);
     expect(next.pane).toBe('redis');
     expect(reduce(initialState, { ui: 'pane-step', by: -1 }, some).pane).toBe('timeline');
@@ -77,7 +77,7 @@ describe('panes', () => {
 describe('Esc steps back', () => {
   test('ends typing, then clears the filter, then closes the top layer, then leaves full screen', () => {
     let state = press(initialState, { ui: 'zoom' }, { ui: 'open' }, { ui: 'filter' });
-    state = insert(state, 'etcd');
+    state = insertText(state, 'etcd');
     expect([state.typing, filterOf(state), state.layers.length, state.zoomed]).toEqual([true, 'etcd', 1, true]);
     state = press(state, { ui: 'back' });
     expect([state.typing, filterOf(state), state.layers.length, state.zoomed]).toEqual([false, 'etcd', 1, true]);
@@ -91,9 +91,9 @@ describe('Esc steps back', () => {
   });
 
   test('releases a held screen after clearing the filter and before closing a layer', () => {
-    let state = insert(press(initialState, { ui: 'hold' }, { ui: 'help' }, { ui: 'filter' }), 'x');
+    let state = insertText(press(initialState, { ui: 'hold' }, { ui: 'help' }, { ui: 'filter' }), 'x');
     state = press(state, { ui: 'back' }, { ui: 'back' });
-    expect([filterOf(state), state.holding, isEnabled(state, { ui: 'back' })]).toEqual(['', true, true]);
+    expect([filterOf(state), state.holding, isIntentEnabled(state, { ui: 'back' })]).toEqual(['', true, true]);
     state = press(state, { ui: 'back' });
     expect([state.holding, state.layers.length]).toEqual([false, 1]);
   });
@@ -118,7 +118,7 @@ describe('quitting', () => {
 describe('filters', () => {
   test('each pane has its own filter', () => {
     const state = press(
-      insert(press(initialState, { ui: 'filter' }), 'x'),
+      insertText(press(initialState, { ui: 'filter' }), 'x'),
       { ui: 'accept' },
       { ui: 'pane', to: 'etcd' },
     );
@@ -127,14 +127,14 @@ describe('filters', () => {
   });
 
   test('typing after / replaces the existing filter; Enter keeps it and Backspace edits it', () => {
-    const kept = press(insert(press(initialState, { ui: 'filter' }), 'etcd'), { ui: 'accept' }, { ui: 'filter' });
+    const kept = press(insertText(press(initialState, { ui: 'filter' }), 'etcd'), { ui: 'accept' }, { ui: 'filter' });
     expect(filterOf(press(kept, { ui: 'accept' }))).toBe('etcd');
-    expect(filterOf(insert(insert(kept, 'r'), 'e'))).toBe('re');
-    expect(filterOf(insert(press(kept, { ui: 'erase' }), '1'))).toBe('etc1');
+    expect(filterOf(insertText(insertText(kept, 'r'), 'e'))).toBe('re');
+    expect(filterOf(insertText(press(kept, { ui: 'erase' }), '1'))).toBe('etc1');
   });
 
   test('Backspace deletes a whole character and ^U deletes everything', () => {
-    const state = insert(press(initialState, { ui: 'filter' }), 'ab😀');
+    const state = insertText(press(initialState, { ui: 'filter' }), 'ab😀');
     expect(filterOf(press(state, { ui: 'erase' }))).toBe('ab');
     expect(filterOf(press(state, { ui: 'erase-all' }))).toBe('');
   });
@@ -160,7 +160,7 @@ describe('sorting', () => {
     const byCpu = press(initialState, { ui: 'sort' }, { ui: 'move', by: 1 }, { ui: 'accept' });
     expect(byCpu.sorts.containers?.column).toBe('cpu');
     expect(press(byCpu, { ui: 'sort' }).layers.at(-1)).toMatchObject({ kind: 'sort', index: 1 });
-    const menu: Shown = { ...shown, lines: 2 };
+    const menu: ScreenLayout = { ...shown, lines: 2 };
     const round = [{ ui: 'sort' }, { ui: 'sort' }, { ui: 'sort' }] as const;
     expect(round.reduce((state, intent) => reduce(state, intent, menu), initialState).layers.at(-1)).toMatchObject({
       index: 0,
@@ -188,21 +188,21 @@ describe('layers', () => {
   test('pane keys are disabled while a layer is open', () => {
     const help = press(initialState, { ui: 'help' });
     for (const ui of ['open', 'sort', 'stopped', 'zoom'] as const) {
-      expect([ui, isEnabled(help, { ui })]).toEqual([ui, false]);
-      expect([ui, isEnabled(initialState, { ui })]).toEqual([ui, true]);
+      expect([ui, isIntentEnabled(help, { ui })]).toEqual([ui, false]);
+      expect([ui, isIntentEnabled(initialState, { ui })]).toEqual([ui, true]);
     }
-    expect(isEnabled(initialState, { ui: 'back' })).toBe(false);
-    expect(isEnabled(help, { ui: 'back' })).toBe(true);
+    expect(isIntentEnabled(initialState, { ui: 'back' })).toBe(false);
+    expect(isIntentEnabled(help, { ui: 'back' })).toBe(true);
   });
 });
 
 test('while text is being typed, keys that would discard it or clear the log are disabled', () => {
-  const log = openedLog({ ...initialState, logs: true }, null, null);
+  const log = openLogLayer({ ...initialState, logs: true }, null, null);
   for (const state of [press(initialState, { ui: 'filter' }), press(initialState, { ui: 'palette' })])
-    expect(isEnabled(state, { ui: 'pane-step', by: 1 })).toBe(false);
-  expect(isEnabled(press(initialState, { ui: 'help' }), { ui: 'pane-step', by: 1 })).toBe(true);
-  expect(isEnabled(press(log, { ui: 'filter' }), { ui: 'log-clear' })).toBe(false);
-  expect(isEnabled(log, { ui: 'log-clear' })).toBe(true);
+    expect(isIntentEnabled(state, { ui: 'pane-step', by: 1 })).toBe(false);
+  expect(isIntentEnabled(press(initialState, { ui: 'help' }), { ui: 'pane-step', by: 1 })).toBe(true);
+  expect(isIntentEnabled(press(log, { ui: 'filter' }), { ui: 'log-clear' })).toBe(false);
+  expect(isIntentEnabled(log, { ui: 'log-clear' })).toBe(true);
 });
 
 test('key scopes follow the top layer', () => {

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { fieldOf } from '../../source/ui/detail/fields.ts';
-import { blocksFor, shown } from '../../source/ui/detail/values.ts';
+import { describeField } from '../../source/ui/detail/fields.ts';
+import { blocksFor, formatFieldValue } from '../../source/ui/detail/values.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.UTC(2026, 0, 15, 21, 4, 11);
 
-const line = (path: string, value: unknown, kind: Parameters<typeof fieldOf>[1] = null) => {
-  const { name, unit } = fieldOf(path, kind);
-  return `${name}: ${shown(value, unit, now)}`;
+const line = (path: string, value: unknown, kind: Parameters<typeof describeField>[1] = null) => {
+  const { name, unit } = describeField(path, kind);
+  return `${name}: ${formatFieldValue(value, unit, now)}`;
 };
 
 test('a metric field uses the label and format of its graph', () => {
@@ -44,7 +44,12 @@ test('timestamps show their age, and their date if it is not today', () => {
 });
 
 test('null, an empty string and an empty list are formatted differently', () => {
-  expect([null, '', [], false].map((value) => shown(value, null, now))).toEqual(['–', '(empty)', 'none', 'no']);
+  expect([null, '', [], false].map((value) => formatFieldValue(value, null, now))).toEqual([
+    '–',
+    '(empty)',
+    'none',
+    'no',
+  ]);
 });
 
 test('lists of flat objects become tables, and nested objects get one block each', () => {

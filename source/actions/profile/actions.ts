@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import { bytes, plural } from '../../base/format.ts';
 import { type ComposeFile, profilesOf, servicesOf } from '../../engine/compose/compose-file.ts';
-import type { Action, Preview } from '../../systems/kit/types.ts';
+import type { Action, ActionPreview } from '../../systems/kit/types.ts';
 import { readProfileFacts } from './facts.ts';
 import { planProfile } from './plan.ts';
 import { runProfile } from './run.ts';
@@ -13,7 +13,7 @@ export function profileActions(file: ComposeFile): readonly Action[] {
 }
 
 function profileAction(file: ComposeFile, name: string): Action {
-  const steady = steadily();
+  const stabilize = createStabilizer();
   const services = servicesOf(file, name).map((service) => service.name);
   return {
     id: `profile.${name}`,
@@ -28,11 +28,11 @@ function profileAction(file: ComposeFile, name: string): Action {
     unavailable(_, { report }) {
       const states = new Map(report.containers.map(({ service, state }) => [service, state]));
       if (![...states.values()].includes('running')) return 'nothing runs: start or resume the stack first';
-      const whole = services.every((service) => states.get(service) === 'running');
-      return report.profile === name && whole && states.size === services.length ? 'it is the active one' : null;
+      const isComplete = services.every((service) => states.get(service) === 'running');
+      return report.profile === name && isComplete && states.size === services.length ? 'it is the active one' : null;
     },
     async preview({ means }) {
-      return previewOf(planProfile(await readProfileFacts(means, name), name), steady);
+      return previewOf(planProfile(await readProfileFacts(means, name), name), stabilize);
     },
     async run({ means, say, signal }) {
       const plan = planProfile(await readProfileFacts(means, name), name);
@@ -44,27 +44,29 @@ function profileAction(file: ComposeFile, name: string): Action {
 }
 
 /** Keeps a fluctuating memory value at its last reported value until it changes by more than 25 %. */
-function steadily(): Steady {
-  const told = new Map<string, number>();
+function createStabilizer(): Stabilizer {
+  const reported = new Map<string, number>();
   return (what, value) => {
-    const before = told.get(what);
+    const before = reported.get(what);
     if (before !== undefined && Math.abs(value - before) <= before / 4) return before;
-    told.set(what, value);
+    reported.set(what, value);
     return value;
   };
 }
-type Steady = (what: string, value: number) => number;
+type Stabilizer = (what: string, value: number) => number;
 
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
-function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, steady: Steady): Preview {
+function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, stabilize: Stabilizer): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
-  const told = (what: string, value: number) => bytes(steady(what, value));
-  const left = availableBytes === null ? '' : `; this machine has ${told('available', availableBytes)} left`;
+  const reported = (what: string, value: number) => bytes(stabilize(what, value));
+  const left = availableBytes === null ? '' : `; this machine has ${reported('available', availableBytes)} left`;
   return {
     effects: [
       ...effects,
-      ...(needsBytes > 0 ? [`needs ${told('needs', needsBytes)} of memory${measured ? '' : ' at most'}${left}`] : []),
-      ...(freesBytes > 0 ? [`frees ${told('frees', freesBytes)} of memory`] : []),
+      ...(needsBytes > 0
+        ? [`needs ${reported('needs', needsBytes)} of memory${measured ? '' : ' at most'}${left}`]
+        : []),
+      ...(freesBytes > 0 ? [`frees ${reported('frees', freesBytes)} of memory`] : []),
       ...unknown,
     ],
     literal: steps.flatMap(({ literal }) => (literal === '' ? [] : [literal])),

@@ -1,41 +1,44 @@
 import { bytes, list } from '../../base/format.ts';
 import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { roleOf } from '../../systems/find/survey.ts';
-import type { Move, Sizes } from '../../systems/kit/actions/leaving.ts';
-import { nearestFirst, type Operated } from '../operated.ts';
+import type { MemberCountChange, PlannedSwitchover } from '../../systems/kit/actions/leaving.ts';
+import { type OperableSystem, sortDependentsFirst } from '../operated.ts';
 import type { ProfileFacts } from './facts.ts';
-import type { Leaver } from './leave-remove.ts';
+import type { DepartingContainer } from './leave-remove.ts';
 
 type Change = {
   readonly facts: ProfileFacts;
   readonly wanted: string;
   readonly coming: readonly string[];
-  readonly leavers: readonly Leaver[];
-  readonly moves: readonly Move[];
+  readonly leavers: readonly DepartingContainer[];
+  readonly moves: readonly PlannedSwitchover[];
 };
 
 /** Describes in sentences the affected members, the expected downtime and any loss of redundancy. Pure. */
-export function effectsOf(change: Change): readonly string[] {
+export function describeProfileEffects(change: Change): readonly string[] {
   const { coming, leavers, moves } = change;
   if (coming.length === 0 && leavers.length === 0) return ['everything of it is there already'];
   return [
     ...moves.map(({ effect }) => effect),
     ...(leavers.length === 0 ? ['nothing is interrupted: what runs is not touched'] : []),
-    ...applications(leavers),
-    ...nearestFirst(change.facts.systems).flatMap(
+    ...applicationOutages(leavers),
+    ...sortDependentsFirst(change.facts.systems).flatMap(
       (one) => one.leaving?.effects?.(change.facts.seen, sizesOf(one, change)) ?? [],
     ),
-    ...tightness(change),
+    ...memoryWarnings(change),
   ];
 }
 
-function applications(leavers: readonly Leaver[]): readonly string[] {
+function applicationOutages(leavers: readonly DepartingContainer[]): readonly string[] {
   const names = leavers.filter(({ role }) => role === null || role === 'backend').map(({ service }) => service);
   return names.length === 0 ? [] : [`${list(names)} no longer answer${names.length === 1 ? 's' : ''}`];
 }
 
 /** Whether members of the system leave or join, and how many remain, according to the compose file. */
-function sizesOf({ system }: Operated, { facts: { project }, wanted, leavers, coming }: Change): Sizes {
+function sizesOf(
+  { system }: OperableSystem,
+  { facts: { project }, wanted, leavers, coming }: Change,
+): MemberCountChange {
   const of = (service: Parameters<typeof roleOf>[0]) => roleOf(service) === system;
   return {
     leave: leavers.some(({ role }) => role === system),
@@ -45,7 +48,7 @@ function sizesOf({ system }: Operated, { facts: { project }, wanted, leavers, co
 }
 
 /** Warns only of a certain memory shortage. An unmeasured service counts a quarter of its limit (typical usage). */
-function tightness({ facts, coming, leavers }: Change): readonly string[] {
+function memoryWarnings({ facts, coming, leavers }: Change): readonly string[] {
   const { availableBytes, knownMemory, project, seen } = facts;
   if (availableBytes === null) return [];
   const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
@@ -59,8 +62,11 @@ function tightness({ facts, coming, leavers }: Change): readonly string[] {
 }
 
 /** Describes in sentences the effects that cannot be predicted because services were not recognised. Pure. */
-export function unknownOf({ systems, seen, containers }: ProfileFacts, leavers: readonly Leaver[]): readonly string[] {
-  const strangers = leavers.filter(({ role }) => role === null).map(({ service }) => service);
+export function describeUnknownEffects(
+  { systems, seen, containers }: ProfileFacts,
+  leavers: readonly DepartingContainer[],
+): readonly string[] {
+  const unrecognised = leavers.filter(({ role }) => role === null).map(({ service }) => service);
   const holding = systems.filter(({ holdsData }) => holdsData);
   const watched = holding.some(({ system }) => seen?.snapshot[system]?.length);
   const any = list(holding.map(({ title }) => title)).replace(' and ', ' or ');
@@ -68,9 +74,9 @@ export function unknownOf({ systems, seen, containers }: ProfileFacts, leavers: 
     ...(containers.length > 0 && !watched
       ? [`no ${any} was recognised: what leads, and what would be lost, is not known`]
       : []),
-    ...(strangers.length > 0
+    ...(unrecognised.length > 0
       ? [
-          `what ${list(strangers)} ${strangers.length === 1 ? 'is' : 'are'} doing is not known: stopped as Compose would`,
+          `what ${list(unrecognised)} ${unrecognised.length === 1 ? 'is' : 'are'} doing is not known: stopped as Compose would`,
         ]
       : []),
   ];

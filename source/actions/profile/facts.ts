@@ -1,19 +1,19 @@
 import { existsSync } from 'node:fs';
-import type { ContainerRole, ContainerState, System } from '../../base/topology.ts';
+import type { ContainerRole, ContainerState, SystemName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import { type ComposeService, servicesOf } from '../../engine/compose/compose-file.ts';
-import { labelsOf } from '../../engine/compose/images.ts';
+import { imageLabelsOf } from '../../engine/compose/images.ts';
 import { preflight } from '../../engine/compose/preflight.ts';
 import { secretsFile } from '../../engine/compose/secrets.ts';
 import type { Access, ContainerDetails } from '../../engine/types.ts';
 import { recognise } from '../../systems/find/recognise.ts';
 import type { Fields } from '../../systems/kit/fields.ts';
-import type { ActionMeans, ComposeMeans, Seen } from '../../systems/kit/types.ts';
-import { type Operated, operated } from '../operated.ts';
+import type { ActionDependencies, ComposeDependencies, StackState } from '../../systems/kit/types.ts';
+import { loadOperableSystems, type OperableSystem } from '../operated.ts';
 import { type KnownMemory, readKnownMemory } from './memory.ts';
 
 /** An existing container of the project, with the Compose service that it belongs to. */
-export type Existing = {
+export type ExistingContainer = {
   readonly name: string;
   readonly service: string;
   readonly role: ContainerRole;
@@ -21,16 +21,16 @@ export type Existing = {
 };
 
 /** The parts of each system's live configuration that a plan depends on. */
-export type Settings = Readonly<Partial<Record<System, Fields>>>;
+export type LiveSystemSettings = Readonly<Partial<Record<SystemName, Fields>>>;
 
 /** All inputs needed to plan a profile change. */
 export type ProfileFacts = {
-  readonly systems: readonly Operated[];
+  readonly systems: readonly OperableSystem[];
   readonly project: Pick<ComposeProject, 'name' | 'file' | 'own'>;
   /** null if the stack has not been polled yet. */
-  readonly seen: Seen | null;
-  readonly containers: readonly Existing[];
-  readonly settings: Settings;
+  readonly seen: StackState | null;
+  readonly containers: readonly ExistingContainer[];
+  readonly settings: LiveSystemSettings;
   readonly knownMemory: KnownMemory;
   /** Available memory of this machine; null if the engine is remote. */
   readonly availableBytes: number | null;
@@ -39,42 +39,45 @@ export type ProfileFacts = {
 };
 
 /** Gathers the inputs of a plan without changing anything. `wanted` must be a defined profile. @throws StackError */
-export async function readProfileFacts(means: ActionMeans, wanted: string): Promise<ProfileFacts> {
-  const { project } = await means.compose();
-  const [access, systems] = await Promise.all([means.access(), operated()]);
+export async function readProfileFacts(dependencies: ActionDependencies, wanted: string): Promise<ProfileFacts> {
+  const { project } = await dependencies.compose();
+  const [access, systems] = await Promise.all([dependencies.access(), loadOperableSystems()]);
   const [details, settings, knownMemory, unsettled] = await Promise.all([
-    means.containers(),
+    dependencies.containers(),
     readSettings(systems, access),
-    readKnownMemory(means.env, project.name),
-    means.unsettled(),
+    readKnownMemory(dependencies.env, project.name),
+    dependencies.unsettled(),
   ]);
-  const existing = details.map(existingOf);
-  const coming = comingOf(servicesOf(project.file, wanted), existing);
+  const existing = details.map(toExistingContainer);
+  const coming = servicesToStart(servicesOf(project.file, wanted), existing);
   return {
     systems,
     project,
-    seen: seenOf(means, project.name),
+    seen: stateOfProject(dependencies, project.name),
     containers: existing,
     settings,
     knownMemory,
-    availableBytes: means.engine.local ? process.availableMemory() : null,
+    availableBytes: dependencies.engine.local ? process.availableMemory() : null,
     inTheWay: [
       ...unsettled,
-      ...(coming.length === 0 ? [] : await startTroubles(means, { project, wanted, coming, details })),
+      ...(coming.length === 0 ? [] : await findStartProblems(dependencies, { project, wanted, coming, details })),
     ],
   };
 }
 
 /** Reads each system's live settings; they are empty for a system that is absent or does not respond. */
-async function readSettings(systems: readonly Operated[], access: readonly Access[]): Promise<Settings> {
+async function readSettings(
+  systems: readonly OperableSystem[],
+  access: readonly Access[],
+): Promise<LiveSystemSettings> {
   const read = systems.map(async ({ system, leaving }) => [
     system,
     (await leaving?.settings?.(access).catch(() => undefined)) ?? {},
   ]);
-  return Object.fromEntries(await Promise.all(read)) as Settings;
+  return Object.fromEntries(await Promise.all(read)) as LiveSystemSettings;
 }
 
-const existingOf = (details: ContainerDetails): Existing => ({
+const toExistingContainer = (details: ContainerDetails): ExistingContainer => ({
   name: details.container.name,
   service: details.container.service ?? details.container.name,
   role: recognise(details),
@@ -82,14 +85,14 @@ const existingOf = (details: ContainerDetails): Existing => ({
 });
 
 /** Returns the wanted services that must be started: those without a running, restarting or paused container. */
-export function comingOf(
+export function servicesToStart(
   wanted: readonly ComposeService[],
-  containers: readonly Existing[],
+  containers: readonly ExistingContainer[],
 ): readonly ComposeService[] {
-  const there = new Set(
+  const present = new Set(
     containers.filter(({ state }) => ['running', 'restarting', 'paused'].includes(state)).map(({ service }) => service),
   );
-  return wanted.filter(({ name }) => !there.has(name));
+  return wanted.filter(({ name }) => !present.has(name));
 }
 
 /** Whether an earlier change is still taking effect, so that a plan made now could soon be outdated. Pure. */
@@ -97,21 +100,21 @@ export const isSettling = ({ systems, seen, settings }: Pick<ProfileFacts, 'syst
   seen !== null && systems.some(({ system, leaving }) => leaving?.settling?.(seen, settings[system] ?? {}));
 
 /** Returns the monitor's current state, or null if the monitor is not watching this project. */
-function seenOf(means: ActionMeans, project: string): Seen | null {
-  const seen = means.seen();
+function stateOfProject(dependencies: ActionDependencies, project: string): StackState | null {
+  const seen = dependencies.seen();
   return seen?.snapshot.stack === project ? seen : null;
 }
 
 /** Returns the problems that would prevent the new services from starting. */
-async function startTroubles(
-  { env, engine, cli }: ActionMeans,
+async function findStartProblems(
+  { env, engine, cli }: ActionDependencies,
   {
     project,
     wanted,
     coming,
     details,
   }: {
-    readonly project: ComposeMeans['project'];
+    readonly project: ComposeDependencies['project'];
     readonly wanted: string;
     readonly coming: readonly ComposeService[];
     readonly details: readonly ContainerDetails[];
@@ -122,8 +125,9 @@ async function startTroubles(
   const built = fresh.flatMap(({ image, buildTarget, name }) =>
     image !== null && (project.own || buildTarget !== null) ? [{ image, name }] : [],
   );
-  const there = built.length === 0 ? new Map() : await labelsOf(cli, [...new Set(built.map(({ image }) => image))]);
-  const absent = [...new Set(built.filter(({ image }) => !there.has(image)).map(({ image }) => image))];
+  const present =
+    built.length === 0 ? new Map() : await imageLabelsOf(cli, [...new Set(built.map(({ image }) => image))]);
+  const absent = [...new Set(built.filter(({ image }) => !present.has(image)).map(({ image }) => image))];
   const up = project.own ? `run paws-top up ${wanted}, which builds it` : 'build it first';
   const findings = await preflight({
     // Skip the subnet check: the network already exists, and its own route is not a conflict.
@@ -146,5 +150,5 @@ async function startTroubles(
   ];
 }
 
-const lacksSecrets = ({ file, variables }: ComposeMeans['project']): boolean =>
+const lacksSecrets = ({ file, variables }: ComposeDependencies['project']): boolean =>
   file.requiredVariables.some((name) => variables[name] === undefined);

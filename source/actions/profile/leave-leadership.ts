@@ -1,14 +1,14 @@
 import { StackError } from '../../base/errors.ts';
-import { forAWhile } from '../../systems/kit/actions/for-a-while.ts';
-import { takenDeadlineMs } from '../../systems/kit/actions/hand-over.ts';
-import type { Begun, Move } from '../../systems/kit/actions/leaving.ts';
-import { settleFirst } from '../../systems/kit/actions/settle-first.ts';
-import type { ActionMeans, Seen } from '../../systems/kit/types.ts';
-import { operated } from '../operated.ts';
-import { type Moves, movesFor } from './leave-moves.ts';
+import { withTemporaryChanges } from '../../systems/kit/actions/for-a-while.ts';
+import { takeoverTimeoutMs } from '../../systems/kit/actions/hand-over.ts';
+import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/actions/leaving.ts';
+import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
+import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
+import { loadOperableSystems } from '../operated.ts';
+import { type LeadershipMoves, planLeadershipMoves } from './leave-moves.ts';
 
-export type Leaving = {
-  readonly means: ActionMeans;
+export type LeadershipMoveContext = {
+  readonly means: ActionDependencies;
   /** Names of the services that remain. */
   readonly staying: ReadonlySet<string>;
   readonly say: (text: string) => void;
@@ -16,8 +16,8 @@ export type Leaving = {
 };
 
 /** Timeout for the remaining members to become ready to take over. */
-const readyDeadlineMs = 60_000;
-const clearDeadlineMs = 10_000;
+const readyTimeoutMs = 60_000;
+const blockerTimeoutMs = 10_000;
 
 /**
  * Switches leadership over to members that remain, so that no departing member is a leader. Does nothing if no
@@ -27,18 +27,18 @@ const clearDeadlineMs = 10_000;
 export async function moveLeadership({
   onStep = () => {},
   ...leaving
-}: Leaving & { readonly onStep?: (kind: string) => void }): Promise<readonly Move[]> {
+}: LeadershipMoveContext & { readonly onStep?: (kind: string) => void }): Promise<readonly PlannedSwitchover[]> {
   const { means, signal } = leaving;
   const { moves, missing } = await movesOnceReady(leaving);
   if (missing[0] !== undefined) throw new StackError('precondition', missing[0]);
   if (moves.length === 0) return [];
-  await settleFirst(means);
+  await undoLeftoverChanges(means);
   const access = await means.access();
   const begun = await Promise.all(moves.map(async (move) => ({ move, ...(await move.begin(access)) })));
   signal.throwIfAborted();
   const rest: Promise<unknown>[] = [];
   try {
-    await forAWhile(leaving, 'leadership moves to those that stay', begun, () =>
+    await withTemporaryChanges(leaving, 'leadership moves to those that stay', begun, () =>
       moveAll({ ...leaving, onStep }, begun, rest),
     );
   } finally {
@@ -48,26 +48,30 @@ export async function moveLeadership({
 }
 
 /** Returns the moves once the leaders are known and the candidates are ready. Waits briefly for blockers to clear. */
-async function movesOnceReady({ means, staying, signal }: Leaving): Promise<Moves> {
-  const all = await operated();
-  const look = (now: Seen): Moves => movesFor(all, now, staying);
+async function movesOnceReady({ means, staying, signal }: LeadershipMoveContext): Promise<LeadershipMoves> {
+  const all = await loadOperableSystems();
+  const planMoves = (now: StackState): LeadershipMoves => planLeadershipMoves(all, now, staying);
   const clear = await means
-    .until((now) => look(now).missing.length === 0, { deadlineMs: clearDeadlineMs, what: 'who leads is seen', signal })
+    .until((now) => planMoves(now).missing.length === 0, {
+      deadlineMs: blockerTimeoutMs,
+      what: 'who leads is seen',
+      signal,
+    })
     .catch((error: unknown) => {
       const last = means.seen();
       if (!(error instanceof StackError) || error.kind !== 'timeout' || last === null) throw error;
       return last;
     });
-  if (look(clear).missing.length > 0) return look(clear);
+  if (planMoves(clear).missing.length > 0) return planMoves(clear);
   const ready = await means.until(
-    (now) => look(now).missing.length === 0 && look(now).moves.every((one) => one.ready),
+    (now) => planMoves(now).missing.length === 0 && planMoves(now).moves.every((one) => one.ready),
     {
-      deadlineMs: readyDeadlineMs,
+      deadlineMs: readyTimeoutMs,
       what: 'those that stay can take over',
       signal,
     },
   );
-  return look(ready);
+  return planMoves(ready);
 }
 
 /**
@@ -75,8 +79,8 @@ async function movesOnceReady({ means, staying, signal }: Leaving): Promise<Move
  * start, and this rejects once the started ones end. `rest` collects work that must settle before any member stops.
  */
 async function moveAll(
-  leaving: Leaving & { readonly onStep: (kind: string) => void },
-  begun: readonly (Begun & { readonly move: Move })[],
+  leaving: LeadershipMoveContext & { readonly onStep: (kind: string) => void },
+  begun: readonly (PreparedSwitchover & { readonly move: PlannedSwitchover })[],
   rest: Promise<unknown>[],
 ): Promise<void> {
   const { signal } = leaving;
@@ -86,7 +90,7 @@ async function moveAll(
     const turn = () => before.then(() => signal.throwIfAborted());
     last = run({ ...leaving, turn }).then(() => {
       // Not awaited here: until the temporary changes are undone, acknowledged writes may be lost.
-      const follows = formerFollows(leaving, move);
+      const follows = waitForOldLeaderToFollow(leaving, move);
       follows.catch(() => {}); // awaited below
       rest.push(follows);
     });
@@ -98,9 +102,12 @@ async function moveAll(
   await Promise.all(rest);
 }
 
-async function formerFollows({ means, say, signal }: Leaving, { from, to, follows }: Move): Promise<void> {
+async function waitForOldLeaderToFollow(
+  { means, say, signal }: LeadershipMoveContext,
+  { from, to, follows }: PlannedSwitchover,
+): Promise<void> {
   if (follows === undefined) return;
   const what = `${from} follows ${to}`;
-  await means.until(follows, { deadlineMs: takenDeadlineMs, what, signal });
+  await means.until(follows, { deadlineMs: takeoverTimeoutMs, what, signal });
   say(what);
 }

@@ -1,10 +1,10 @@
 import type { ContainerRole } from '../../base/topology.ts';
 import { requireSuccess } from '../../engine/compose/compose.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
 
 /** A container that the profile change removes. */
-export type Leaver = {
+export type DepartingContainer = {
   readonly name: string;
   readonly service: string;
   readonly role: ContainerRole;
@@ -13,8 +13,8 @@ export type Leaver = {
 };
 
 /** Sorts containers into the order in which they are removed. Pure. */
-export function inLeavingOrder(leavers: readonly Leaver[]): readonly Leaver[] {
-  const rank = ({ role, confirms }: Leaver) => 2 * order.indexOf(role) + Number(confirms);
+export function sortInRemovalOrder(leavers: readonly DepartingContainer[]): readonly DepartingContainer[] {
+  const rank = ({ role, confirms }: DepartingContainer) => 2 * order.indexOf(role) + Number(confirms);
   return leavers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
 }
 /** Clients before servers; Sentinels before Redis nodes, whose removal would trigger a failover; etcd last. */
@@ -22,7 +22,8 @@ const order: readonly ContainerRole[] = [null, 'backend', ...systemNames.toRever
 const collator = new Intl.Collator('en', { numeric: true });
 
 /** Returns the removal commands as shown in a plan. */
-export const removeLiteral = ({ name }: Pick<Leaver, 'name'>): string => `docker stop ${name}; docker rm ${name}`;
+export const removeCommandText = ({ name }: Pick<DepartingContainer, 'name'>): string =>
+  `docker stop ${name}; docker rm ${name}`;
 
 /**
  * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored. @throws
@@ -34,8 +35,8 @@ export async function removeServices({
   onRemove = () => {},
   signal,
 }: {
-  readonly cli: Run;
-  readonly leavers: readonly Pick<Leaver, 'name' | 'service'>[];
+  readonly cli: RunSubprocess;
+  readonly leavers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
   readonly onRemove?: (service: string) => void;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
@@ -46,10 +47,10 @@ export async function removeServices({
       ['stop', 'stopping'],
       ['rm', 'removing'],
     ] as const) {
-      const result = await cli([verb, name], { signal, timeoutMs: removeDeadlineMs });
+      const result = await cli([verb, name], { signal, timeoutMs: removeTimeoutMs });
       if (!/no such container/i.test(result.stderr)) requireSuccess(result, `${doing} ${service}`);
     }
   }
 }
 /** Longer than any container's stop grace period. */
-const removeDeadlineMs = 120_000;
+const removeTimeoutMs = 120_000;

@@ -12,7 +12,7 @@ const pathOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDi
 /** Returns an empty record if nothing has been measured yet. */
 export async function readKnownMemory(env: NodeJS.ProcessEnv, project: string): Promise<KnownMemory> {
   const text = await readFile(pathOf(env, project), 'utf8').catch(() => '{}');
-  const services = Object.entries(fieldsOf(parsed(text)));
+  const services = Object.entries(fieldsOf(parseJsonOrNull(text)));
   return Object.fromEntries(
     services.flatMap(([name, value]) => {
       const bytes = numberOrNull(value);
@@ -22,7 +22,7 @@ export async function readKnownMemory(env: NodeJS.ProcessEnv, project: string): 
 }
 
 /** Merges current memory usage into the saved values. Write errors are ignored: the values only feed estimates. */
-export async function rememberMemory(
+export async function saveMemoryUsage(
   env: NodeJS.ProcessEnv,
   project: string,
   containers: Report['containers'],
@@ -34,7 +34,7 @@ export async function rememberMemory(
   await writePrivately(pathOf(env, project), `${JSON.stringify(known, null, 2)}\n`).catch(() => {});
 }
 
-function parsed(text: string): unknown {
+function parseJsonOrNull(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -3,13 +3,13 @@ import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { rosterOf } from '../../engine/compose/compose-roster.ts';
 import type { RowReading } from '../../stack/report.ts';
 import { roleOf } from '../../systems/find/survey.ts';
-import type { Move, ProfileStep } from '../../systems/kit/actions/leaving.ts';
-import { containerRow, memberBehind } from '../../systems/kit/actions/targets.ts';
-import { startWords } from '../../systems/kit/preview.ts';
-import { effectsOf, unknownOf } from './effects.ts';
-import { comingOf, type ProfileFacts } from './facts.ts';
-import { movesFor } from './leave-moves.ts';
-import { inLeavingOrder, type Leaver, removeLiteral } from './leave-remove.ts';
+import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/leaving.ts';
+import { containerRow, memberOfTarget } from '../../systems/kit/actions/targets.ts';
+import { composeStartArgs } from '../../systems/kit/preview.ts';
+import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
+import { type ProfileFacts, servicesToStart } from './facts.ts';
+import { planLeadershipMoves } from './leave-moves.ts';
+import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './leave-remove.ts';
 import type { ProfilePlan } from './types.ts';
 
 /**
@@ -20,9 +20,10 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
   const { systems, project, seen, containers, settings } = facts;
   const services = servicesOf(project.file, wanted);
   const staying = new Set(services.map(({ name }) => name));
-  const coming = comingOf(services, containers).map(({ name }) => name);
-  const { moves, missing } = seen === null ? { moves: [], missing: [] } : movesFor(systems, seen, staying, settings);
-  const leavers = leaversOf(facts, staying, moves);
+  const coming = servicesToStart(services, containers).map(({ name }) => name);
+  const { moves, missing } =
+    seen === null ? { moves: [], missing: [] } : planLeadershipMoves(systems, seen, staying, settings);
+  const leavers = containersToRemove(facts, staying, moves);
   const steps: readonly ProfileStep[] = [
     ...startStep(project.name, wanted, coming),
     ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
@@ -39,27 +40,27 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
     steps: done ? [] : [...steps, awaitStep(wanted)],
     memory: memoryOf(facts, coming, leavers),
     moves: moves.map(({ system, from, to }) => ({ system, from, to })),
-    effects: effectsOf({ facts, wanted, coming, leavers, moves }),
-    unknown: unknownOf(facts, leavers),
-    missing: missingOf(facts, wanted, [...paused(facts), ...silent(facts, staying), ...missing]),
+    effects: describeProfileEffects({ facts, wanted, coming, leavers, moves }),
+    unknown: describeUnknownEffects(facts, leavers),
+    missing: blockersOf(facts, wanted, [...pausedBlockers(facts), ...unresponsiveBlockers(facts, staying), ...missing]),
   };
 }
 
 /** Lists the containers to remove. The former leader goes first: commits do not wait for it, so they stall only once. */
-function leaversOf(
+function containersToRemove(
   { systems, project, seen, containers }: ProfileFacts,
   staying: ReadonlySet<string>,
-  moves: readonly Move[],
-): readonly Leaver[] {
+  moves: readonly PlannedSwitchover[],
+): readonly DepartingContainer[] {
   const known = new Set(project.file.services.map(({ name }) => name));
   const confirms = (container: string): boolean => {
-    const member = seen === null ? null : memberBehind({ container }, seen);
+    const member = seen === null ? null : memberOfTarget({ container }, seen);
     const waits = systems.find(({ system }) => system === member?.system)?.leadership?.confirms;
     if (seen === null || member === null || waits === undefined) return false;
     const move = moves.find(({ system }) => system === member.system);
     return move === undefined ? waits(member.name, seen.report) : member.name !== move.from;
   };
-  return inLeavingOrder(
+  return sortInRemovalOrder(
     containers
       .filter(({ service }) => known.has(service) && !staying.has(service))
       .map(({ name, service, role }) => ({ name, service, role, confirms: confirms(name) })),
@@ -68,23 +69,23 @@ function leaversOf(
 
 function startStep(project: string, wanted: string, coming: readonly string[]): readonly ProfileStep[] {
   if (coming.length === 0) return [];
-  const literal = ['docker', 'compose', '--project-name', project, '--profile', wanted, ...startWords(coming)];
+  const literal = ['docker', 'compose', '--project-name', project, '--profile', wanted, ...composeStartArgs(coming)];
   const text = `${list(coming)} start${coming.length === 1 ? 's' : ''}`;
   return [{ kind: 'start', names: coming, text, literal: literal.join(' ') }];
 }
 
-const removeStep = (leaver: Leaver): ProfileStep => ({
+const removeStep = (leaver: DepartingContainer): ProfileStep => ({
   kind: 'remove',
   names: [leaver.service],
   text: `${leaver.service} stops and its container goes; its volumes stay`,
-  literal: removeLiteral(leaver),
+  literal: removeCommandText(leaver),
 });
 
 /** Returns the steps that make the remaining members forget the permanently removed ones. */
 function forgetSteps(
   { systems, seen }: ProfileFacts,
   staying: ReadonlySet<string>,
-  leavers: readonly Leaver[],
+  leavers: readonly DepartingContainer[],
 ): readonly ProfileStep[] {
   const gone = new Set(leavers.map(({ role }) => role));
   return systems.flatMap(({ system, leaving }) => {
@@ -107,7 +108,7 @@ const awaitStep = (wanted: string): ProfileStep => ({
 function memoryOf(
   { project, seen, knownMemory, availableBytes }: ProfileFacts,
   coming: readonly string[],
-  leavers: readonly Leaver[],
+  leavers: readonly DepartingContainer[],
 ): ProfilePlan['memory'] {
   const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
   const rows = seen?.report.containers ?? [];
@@ -121,14 +122,14 @@ function memoryOf(
 }
 
 /** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
-function missingOf(facts: ProfileFacts, wanted: string, others: readonly string[]): readonly string[] {
-  if (!lifeless(facts)) return [...new Set([...facts.inTheWay, ...others])];
+function blockersOf(facts: ProfileFacts, wanted: string, others: readonly string[]): readonly string[] {
+  if (!isDataStoreDown(facts)) return [...new Set([...facts.inTheWay, ...others])];
   const { name } = facts.project;
   return [`"${name}" does not run, or not all of its core: run paws-top up ${wanted}, which also knows who may lead`];
 }
 
 /** Whether all members of a data store are down. Only `up` can then decide from their data which one may be leader. */
-function lifeless({ systems, project, containers }: ProfileFacts): boolean {
+function isDataStoreDown({ systems, project, containers }: ProfileFacts): boolean {
   const roles = new Set(project.file.services.map(roleOf));
   return systems.some(({ system, holdsData }) => {
     const members = containers.filter((container) => container.role === system);
@@ -137,7 +138,7 @@ function lifeless({ systems, project, containers }: ProfileFacts): boolean {
   });
 }
 
-function paused({ containers }: ProfileFacts): readonly string[] {
+function pausedBlockers({ containers }: ProfileFacts): readonly string[] {
   const names = containers.filter(({ state }) => state === 'paused').map(({ service }) => service);
   if (names.length === 0) return [];
   return [
@@ -146,7 +147,10 @@ function paused({ containers }: ProfileFacts): readonly string[] {
 }
 
 /** Reports remaining members that do not respond: they must be healthy before any service is removed. */
-function silent({ systems, project, seen, containers }: ProfileFacts, staying: ReadonlySet<string>): readonly string[] {
+function unresponsiveBlockers(
+  { systems, project, seen, containers }: ProfileFacts,
+  staying: ReadonlySet<string>,
+): readonly string[] {
   const leaves = containers.some(
     ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
   );
@@ -155,8 +159,9 @@ function silent({ systems, project, seen, containers }: ProfileFacts, staying: R
     ({ system }) => [...(seen.report[system]?.members ?? [])] as RowReading[],
   );
   return rows.flatMap(({ name, container, reading }) => {
-    const behind = seen.report.containers.find((row) => row.name === container);
-    const runs = behind?.state === 'running' && behind.service !== null && staying.has(behind.service);
+    const containerState = seen.report.containers.find((row) => row.name === container);
+    const runs =
+      containerState?.state === 'running' && containerState.service !== null && staying.has(containerState.service);
     return runs && reading !== 'ok' ? [`${name} stays, but does not answer: wait until it does, or restart it`] : [];
   });
 }

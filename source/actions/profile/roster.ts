@@ -1,23 +1,25 @@
 import { type ComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { roleOf } from '../../systems/find/survey.ts';
-import type { Rostered } from '../../systems/kit/actions/needed.ts';
+import type { DeclaredMember } from '../../systems/kit/actions/needed.ts';
 import { systems } from '../../systems/systems.ts';
 
 /** Returns the names of the project's volumes, by their key in the compose file. @throws StackError */
-export async function volumesOf(cli: Run, project: string): Promise<ReadonlyMap<string, string>> {
+export async function volumesOf(cli: RunSubprocess, project: string): Promise<ReadonlyMap<string, string>> {
   const label = `label=com.docker.compose.project=${project}`;
-  const ask = async (...words: readonly string[]): Promise<readonly string[]> => {
-    const { stdout } = requireSuccess(await cli(['volume', ...words], { timeoutMs: 10_000 }), `volume ${words[0]}`);
+  const runVolumeCommand = async (...args: readonly string[]): Promise<readonly string[]> => {
+    const { stdout } = requireSuccess(await cli(['volume', ...args], { timeoutMs: 10_000 }), `volume ${args[0]}`);
     return stdout.split('\n').flatMap((line) => line.trim() || []);
   };
-  const names = await ask('ls', '--quiet', '--filter', label);
+  const names = await runVolumeCommand('ls', '--quiet', '--filter', label);
   // Podman's `volume ls` cannot print individual labels, so use `volume inspect`.
   const format = '{{index .Labels "com.docker.compose.volume"}} {{.Name}}';
   const pairs =
-    names.length === 0 ? [] : (await ask('inspect', '--format', format, ...names)).map((line) => line.split(' '));
+    names.length === 0
+      ? []
+      : (await runVolumeCommand('inspect', '--format', format, ...names)).map((line) => line.split(' '));
   return new Map(pairs.flatMap(([key = '', name = '']) => (key === '' || name === '' ? [] : [[key, name] as const])));
 }
 
@@ -26,7 +28,7 @@ export function rosterFrom(
   { file }: Pick<ComposeProject, 'file'>,
   staying: readonly ComposeService[],
   volumes: ReadonlyMap<string, string>,
-): readonly Rostered[] {
+): readonly DeclaredMember[] {
   return file.services.flatMap((service) => {
     const role = systemNames.find((system) => system === roleOf(service));
     if (role === undefined) return [];

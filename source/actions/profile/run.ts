@@ -2,17 +2,17 @@ import { StackError } from '../../base/errors.ts';
 import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
 import type { ProfileStep } from '../../systems/kit/actions/leaving.ts';
-import { settleFirst } from '../../systems/kit/actions/settle-first.ts';
-import { startWords } from '../../systems/kit/preview.ts';
-import type { ActionMeans, Seen } from '../../systems/kit/types.ts';
-import { type Operated, operated } from '../operated.ts';
+import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
+import { composeStartArgs } from '../../systems/kit/preview.ts';
+import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
+import { loadOperableSystems, type OperableSystem } from '../operated.ts';
 import { moveLeadership } from './leave-leadership.ts';
 import { removeServices } from './leave-remove.ts';
-import { rememberMemory } from './memory.ts';
+import { saveMemoryUsage } from './memory.ts';
 import type { ProfilePlan } from './types.ts';
 
 export type ProfileRun = {
-  readonly means: ActionMeans;
+  readonly means: ActionDependencies;
   readonly plan: ProfilePlan;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
@@ -22,9 +22,9 @@ export type ProfileRun = {
   readonly onDetail?: (text: string) => void;
 };
 
-const okDeadlineMs = 120_000;
+const healthyTimeoutMs = 120_000;
 /** Time allowed for the members to converge on their own, before they are made to forget removed peers. */
-const agreeMs = 20_000;
+const convergeMs = 20_000;
 
 /**
  * Runs the steps of the plan one by one. If a step fails, temporary changes are undone and the run stops; running the
@@ -33,26 +33,26 @@ const agreeMs = 20_000;
 export async function runProfile(run: ProfileRun): Promise<void> {
   const { means, plan, say, signal, onStep = () => {} } = run;
   if (plan.steps.length === 0) return;
-  const [compose, systems] = await Promise.all([means.compose(), operated()]);
+  const [compose, systems] = await Promise.all([means.compose(), loadOperableSystems()]);
   const { name: project, file } = compose.project;
   const staying = new Set(servicesOf(file, plan.to).map(({ name }) => name));
-  const remember = async () => rememberMemory(means.env, project, means.seen()?.report.containers ?? []);
+  const saveMemory = async () => saveMemoryUsage(means.env, project, means.seen()?.report.containers ?? []);
   const of = (kind: string) => plan.steps.filter((step) => step.kind === kind);
   const release = await means.keep(`change of profile to ${plan.to}`, []);
   try {
     for (const step of of('start')) {
       onStep(step);
       const onDetail = run.onDetail;
-      await startContainers(compose.with([plan.to]), startWords(step.names), { project, signal, onDetail });
+      await startContainers(compose.with([plan.to]), composeStartArgs(step.names), { project, signal, onDetail });
     }
     signal.throwIfAborted();
-    if (of('start').length > 0) await settleFirst(means);
+    if (of('start').length > 0) await undoLeftoverChanges(means);
     const leaving = of('remove');
     if (leaving.length > 0) {
       // Run this even if no switchover was planned: the leaders may have changed since.
-      const moving = (kind: string) => onStep(of(kind)[0] ?? unplanned(kind));
+      const moving = (kind: string) => onStep(of(kind)[0] ?? unplannedSwitchoverStep(kind));
       await moveLeadership({ means, staying, say, signal, onStep: moving });
-      await remember();
+      await saveMemory();
       await remove(run, leaving, onStep);
     }
     for (const { leaving: { forget } = {} } of systems) {
@@ -63,15 +63,15 @@ export async function runProfile(run: ProfileRun): Promise<void> {
     }
     for (const step of of('await')) {
       onStep(step);
-      await becomeOk(run, staying, systems);
+      await waitForProfileHealthy(run, staying, systems);
     }
-    await remember();
+    await saveMemory();
   } finally {
     await release();
   }
 }
 
-const unplanned = (kind: string): ProfileStep => ({
+const unplannedSwitchoverStep = (kind: string): ProfileStep => ({
   kind,
   names: [],
   text: 'leadership has moved since the plan was made, and moves again',
@@ -94,35 +94,41 @@ async function remove(
 }
 
 /** Waits until every service of the profile exists, no other profile is detected, and the verdict is ok. */
-async function becomeOk(
+async function waitForProfileHealthy(
   { means, plan, say, signal }: ProfileRun,
   staying: ReadonlySet<string>,
-  systems: readonly Operated[],
+  systems: readonly OperableSystem[],
 ): Promise<void> {
-  const whole = ({ snapshot, report }: Seen): boolean => {
-    const there = new Set(snapshot.containers.filter(({ state }) => state !== 'missing').map(({ service }) => service));
+  const isProfileHealthy = ({ snapshot, report }: StackState): boolean => {
+    const present = new Set(
+      snapshot.containers.filter(({ state }) => state !== 'missing').map(({ service }) => service),
+    );
     return (
       report.verdict.level === 'ok' &&
       (report.profile === null || report.profile === plan.to || plan.from === null) &&
-      [...staying].every((service) => there.has(service))
+      [...staying].every((service) => present.has(service))
     );
   };
-  const patience = { what: `the profile "${plan.to}" is whole`, signal };
-  const soon = await means.until(whole, { ...patience, deadlineMs: agreeMs }).catch((error: unknown) => {
-    if (error instanceof StackError && error.kind === 'timeout') return null;
-    throw error;
-  });
+  const waitOptions = { what: `the profile "${plan.to}" is whole`, signal };
+  const soon = await means
+    .until(isProfileHealthy, { ...waitOptions, deadlineMs: convergeMs })
+    .catch((error: unknown) => {
+      if (error instanceof StackError && error.kind === 'timeout') return null;
+      throw error;
+    });
   if (soon !== null) return;
   const { reasons } = means.seen()?.report.verdict ?? { reasons: [] };
   for (const { leaving: { forget } = {} } of systems) {
-    const cure = reasons.length === 0 ? null : (forget?.cures(reasons) ?? null);
-    if (cure === null) continue;
-    say(`${reasons[0]?.text}: ${cure}`);
+    const remedy = reasons.length === 0 ? null : (forget?.cures(reasons) ?? null);
+    if (remedy === null) continue;
+    say(`${reasons[0]?.text}: ${remedy}`);
     await forget?.run(means, { say, signal });
   }
-  await means.until(whole, { ...patience, deadlineMs: okDeadlineMs - agreeMs }).catch((error: unknown) => {
-    const why = means.seen()?.report.verdict.reasons[0]?.text;
-    if (!(error instanceof StackError) || why === undefined) throw error;
-    throw new StackError(error.kind, `${error.message}; ${why}`, { cause: error });
-  });
+  await means
+    .until(isProfileHealthy, { ...waitOptions, deadlineMs: healthyTimeoutMs - convergeMs })
+    .catch((error: unknown) => {
+      const why = means.seen()?.report.verdict.reasons[0]?.text;
+      if (!(error instanceof StackError) || why === undefined) throw error;
+      throw new StackError(error.kind, `${error.message}; ${why}`, { cause: error });
+    });
 }

@@ -1,4 +1,4 @@
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { ProfileStep } from '../../systems/kit/actions/leaving.ts';
 
 export type ProfilePlan = {
@@ -16,7 +16,7 @@ export type ProfilePlan = {
     readonly availableBytes: number | null;
   };
   /** The planned leader switchovers. */
-  readonly moves: readonly { readonly system: System; readonly from: string; readonly to: string }[];
+  readonly moves: readonly { readonly system: SystemName; readonly from: string; readonly to: string }[];
   /** Messages that describe what stays available, the expected downtime and any loss of redundancy. */
   readonly effects: readonly string[];
   /** Messages about effects that cannot be predicted because services were not recognised. */

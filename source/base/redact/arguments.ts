@@ -20,12 +20,12 @@ function withoutUrlPassword(text: string): string {
 }
 
 /** Hides every argument after one that mentions a secret, the rules of ACL SETUSER, and the arguments of scripts. */
-export function redactRedisCommand(words: readonly string[]): string {
-  const marked = words.findIndex((word) => mentionsSecret(word) || /^setuser$/i.test(word));
+export function redactRedisCommand(args: readonly string[]): string {
+  const marked = args.findIndex((word) => mentionsSecret(word) || /^setuser$/i.test(word));
   // EVAL script numkeys key… arg…; EVALSHA and FCALL likewise.
-  const lastKey = /^(eval|fcall)/i.test(words[0] ?? '') ? 2 + (Number(words[2]) || 0) : words.length;
-  const lastVisible = Math.min(lastKey, marked < 0 ? words.length : marked);
-  return words.map((word, index) => (index > lastVisible ? '…' : redactArgument(word))).join(' ');
+  const lastKey = /^(eval|fcall)/i.test(args[0] ?? '') ? 2 + (Number(args[2]) || 0) : args.length;
+  const lastVisible = Math.min(lastKey, marked < 0 ? args.length : marked);
+  return args.map((word, index) => (index > lastVisible ? '…' : redactArgument(word))).join(' ');
 }
 
 /** Matches one shell argument, including its quoted parts; a quote may be unterminated. */

@@ -11,7 +11,7 @@ const sqlHints =
 const isSensitive = (text: string): boolean => mentionsSecret(text) || sqlHints.test(separateWords(text));
 
 /** Keywords and functions with harmless arguments. Any other name may be a call such as `login('ann', '…')`. */
-const transparent = new Set(
+const harmlessCallNames = new Set(
   `all and any array as between by case cast check coalesce current_setting currval date_part date_trunc default distinct else except
   exists extract filter from greatest having ilike in intersect join lateral least like lower materialized nextval not nullif on or
   over returning select set setval some then to to_char to_date to_timestamp union upper using values when where`.split(
@@ -78,7 +78,7 @@ function* opaqueStrings(code: readonly SqlToken[]): Iterable<SqlToken> {
   for (const [index, token] of code.entries()) {
     const before = code[index - 1];
     const isInside = isInCall.at(-1) === true;
-    if (token.text === '(') isInCall.push(isInside || (isName(before) && !transparent.has(lower(before))));
+    if (token.text === '(') isInCall.push(isInside || (isName(before) && !harmlessCallNames.has(lower(before))));
     else if (token.text === ')') isInCall.pop();
     else if (token.kind === 'string' && (isInside || hasNestedString(token.text))) yield token;
   }

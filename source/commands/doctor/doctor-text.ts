@@ -1,8 +1,8 @@
-import { type Told, tellFindings, tellSummary } from '../../doctor/doctor-words.ts';
+import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-words.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
-import { type Colour, finish, hung, paint, type TextOptions, wrap } from '../../text/plain-table.ts';
+import { type Colour, hangingIndent, joinBlocks, paint, type TextOptions, wrap } from '../../text/plain-table.ts';
 
-const colours: Readonly<Record<Told['level'], Colour>> = { bad: 'red', warning: 'yellow' };
+const colours: Readonly<Record<FindingLine['level'], Colour>> = { bad: 'red', warning: 'yellow' };
 
 /**
  * Formats a diagnosis for `paws-top doctor`: one block per check with findings, a summary, then what could not be
@@ -12,17 +12,20 @@ export function doctorText(diagnosis: Diagnosis, options: TextOptions): string {
   const { color } = options;
   const width = Math.max(40, options.width);
   const { findings, unread, stack } = diagnosis;
-  const of = stack === null ? 'the machine; there is no stack here' : `the machine and the stack "${stack}"`;
+  const scope = stack === null ? 'the machine; there is no stack here' : `the machine and the stack "${stack}"`;
   const lines = [
-    ...tellFindings(findings).flatMap((block) => [...block.flatMap((told) => toldLines(told, width, color)), '']),
-    ...wrap(`${tellSummary(diagnosis)}: ${of}`, width),
-    ...(unread.length === 0 ? [] : ['Not looked at:', ...unread.flatMap((text) => hung('  - ', text, width))]),
+    ...formatFindings(findings).flatMap((block) => [
+      ...block.flatMap((findingLine) => findingLines(findingLine, width, color)),
+      '',
+    ]),
+    ...wrap(`${formatDiagnosisSummary(diagnosis)}: ${scope}`, width),
+    ...(unread.length === 0 ? [] : ['Not looked at:', ...unread.flatMap((text) => hangingIndent('  - ', text, width))]),
   ];
-  return finish([lines], options);
+  return joinBlocks([lines], options);
 }
 
-function toldLines({ label, level, text, literal }: Told, width: number, color: boolean): string[] {
-  const [first = '', ...rest] = hung(
+function findingLines({ label, level, text, literal }: FindingLine, width: number, color: boolean): string[] {
+  const [first = '', ...rest] = hangingIndent(
     label === null ? level.padEnd(9) : `  ${label.padEnd(7)}`,
     text,
     literal ? Infinity : width,

@@ -1,12 +1,12 @@
-import type { CommandMeans } from '../command-means.ts';
-import { examine } from './doctor-means.ts';
+import type { CommandDependencies } from '../command-means.ts';
+import { runDoctorChecks } from './doctor-means.ts';
 import { doctorText } from './doctor-text.ts';
 
 /** 69 is EX_UNAVAILABLE from sysexits.h. */
 const exit = { none: 0, findings: 1, noEngine: 69 } as const;
 
 /** `paws-top doctor`. Exits 0 without findings, 1 with findings, or 69 without an engine (host checks still run). */
-export async function doctor({ flags, env, stdout, openWatch }: CommandMeans): Promise<number> {
+export async function doctor({ flags, env, stdout, openWatch }: CommandDependencies): Promise<number> {
   const seen = async () => {
     const watch = await openWatch();
     try {
@@ -18,7 +18,7 @@ export async function doctor({ flags, env, stdout, openWatch }: CommandMeans): P
       await watch.stop();
     }
   };
-  const diagnosis = await examine({ flags, env, project: flags.project ?? null, seen });
+  const diagnosis = await runDoctorChecks({ flags, env, project: flags.project ?? null, seen });
   await stdout.write(flags.json ? `${JSON.stringify(diagnosis, null, 2)}\n` : `${doctorText(diagnosis, stdout)}\n`);
   if (diagnosis.findings.some(({ check }) => check === 'machine.engine')) return exit.noEngine;
   return diagnosis.findings.length === 0 ? exit.none : exit.findings;

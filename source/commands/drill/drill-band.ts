@@ -1,4 +1,4 @@
-import { span } from '../../drills/words.ts';
+import { formatPredictedRange } from '../../drills/words.ts';
 import type { SystemResult } from '../../systems/kit/drills/types.ts';
 import { type Colour, paint, type TextOptions } from '../../text/plain-table.ts';
 
@@ -36,11 +36,11 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
       sum.indeterminate += lane.indeterminate[index] ?? 0;
     }
   });
-  const band = runs(sums.map(signOf)).map(({ sign, length }) =>
+  const band = runLengths(sums.map(signOf)).map(({ sign, length }) =>
     paint(signs[sign].repeat(length), colours[sign], color),
   );
 
-  const moments = blank(columns);
+  const markers = blank(columns);
   const marks = [
     ['▲', 0],
     ['D', phases.detectedMs],
@@ -48,9 +48,9 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
     ['W', phases.writableMs],
     ['R', phases.redundantMs],
   ] as const;
-  for (const [letter, ms] of marks) if (ms !== null) putWhereFree(moments, columnOf(ms), letter);
+  for (const [letter, ms] of marks) if (ms !== null) putWhereFree(markers, columnOf(ms), letter);
 
-  return [line(moments), `  ${band.join('').trimEnd()}`, ...predictionLine(), line(axis())];
+  return [line(markers), `  ${band.join('').trimEnd()}`, ...predictionLine(), line(axis())];
 
   function predictionLine(): string[] {
     if (predicted.maxMs === 0) return [];
@@ -59,9 +59,9 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
     for (let column = from; column <= to; column += 1) range[column] = '─';
     range[from] = '├';
     range[to] = '┤';
-    const said = ` predicted ${span(predicted)}`;
-    if (to + 1 + said.length <= columns) put(range, to + 1, said);
-    else if (from >= said.length) put(range, from - said.length, `${said.trim()} `);
+    const label = ` predicted ${formatPredictedRange(predicted)}`;
+    if (to + 1 + label.length <= columns) put(range, to + 1, label);
+    else if (from >= label.length) put(range, from - label.length, `${label.trim()} `);
     return [line(range)];
   }
 
@@ -69,16 +69,16 @@ export function bandLines({ lane, phases, predicted }: SystemResult, { color, wi
     const step = [1, 2, 5, 10, 15, 30, 60, 120, 300].find((seconds) => (seconds * 1000) / perColumn >= 9) ?? 600;
     const ticks = blank(columns);
     for (let seconds = 0; seconds * 1000 < toMs; seconds += step) {
-      const said = seconds === 0 ? '0' : `${seconds} s`;
+      const label = seconds === 0 ? '0' : `${seconds} s`;
       const column = columnOf(seconds * 1000);
-      if (column + said.length <= columns) put(ticks, column, said);
+      if (column + label.length <= columns) put(ticks, column, label);
     }
     return ticks;
   }
 }
 
 /** Legend for the phase markers above the write timeline. */
-export const momentLegend = '▲ injected  D detected  E elected  W writable  R redundant';
+export const phaseLegend = '▲ injected  D detected  E elected  W writable  R redundant';
 
 function signOf({ acked, failed, indeterminate }: { acked: number; failed: number; indeterminate: number }): Sign {
   const kinds = [acked, failed, indeterminate].filter((count) => count > 0).length;
@@ -88,7 +88,7 @@ function signOf({ acked, failed, indeterminate }: { acked: number; failed: numbe
 }
 
 /** Run-length encodes the symbols. */
-function runs(all: readonly Sign[]): { sign: Sign; length: number }[] {
+function runLengths(all: readonly Sign[]): { sign: Sign; length: number }[] {
   const found: { sign: Sign; length: number }[] = [];
   for (const sign of all) {
     const last = found.at(-1);

@@ -4,26 +4,26 @@ import { StackError } from '../../base/errors.ts';
 import { holdYoungGeneration } from '../../base/young-generation.ts';
 import type { DrillFile } from '../../drills/file/open.ts';
 import { after } from '../after.ts';
-import type { CommandMeans } from '../command-means.ts';
+import type { CommandDependencies } from '../command-means.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { drillList, runDrills } from './drill.ts';
-import { askOn } from './drill-confirm.ts';
-import { tellHistory } from './drill-history.ts';
-import { drillExit, type Outcome, tellResults } from './drill-results.ts';
-import { openGround } from './ground.ts';
+import { createTerminalPrompt } from './drill-confirm.ts';
+import { printDrillHistory } from './drill-history.ts';
+import { type DrillRunResults, drillExit, printDrillResults } from './drill-results.ts';
+import { openDrillContext } from './ground.ts';
 
 /** `paws-top drill`: lists drills, prints past results, or runs drills, opening and closing their dependencies. */
-export async function drillCommand(options: CommandMeans): Promise<number> {
+export async function drillCommand(options: CommandDependencies): Promise<number> {
   const { flags, words, env, program, openWatch, stdout, interrupted } = options;
   if (flags.list) {
     await stdout.write(drillList(flags.json));
     return 0;
   }
   if (flags.from !== undefined)
-    return (await import('../recording/recording-results.ts')).drillsFrom(flags.from, options);
+    return (await import('../recording/recording-results.ts')).printRecordedDrills(flags.from, options);
   if (flags.history) {
-    return tellHistory({
+    return printDrillHistory({
       ...stdout,
       env,
       project: flags.project ?? env.PAWS_PROJECT ?? 'paws',
@@ -41,30 +41,30 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     throw error;
   }
   let stopWaiting = () => {};
-  const leave = () => {
-    stopWaiting = after(mostHealingMs, leaveToDeadMan);
+  const startHealTimeout = () => {
+    stopWaiting = after(maxHealMs, exitAndLeaveToWatchdog);
   };
-  signal.addEventListener('abort', leave, { once: true });
+  signal.addEventListener('abort', startHealTimeout, { once: true });
   holdYoungGeneration(); // as in the UI: keeps memory flat over many drills
   const watch = await openWatch();
-  let ground: Awaited<ReturnType<typeof openGround>> | null = null;
-  let outcome: Outcome;
+  let context: Awaited<ReturnType<typeof openDrillContext>> | null = null;
+  let outcome: DrillRunResults;
   try {
     await untilAborted(signal, () => watch.refresh());
     const project = flags.project ?? watch.latest()?.snapshot.stack ?? '';
     const ownWatch = async () => ({ ...watch, stop: async () => {} });
     const { host = null, cluster = null } = flags;
-    ground = await openGround({ host, env, project, cluster, seen: watch.latest, openWatch: ownWatch, program });
+    context = await openDrillContext({ host, env, project, cluster, seen: watch.latest, openWatch: ownWatch, program });
     outcome = await runDrills({
       flags,
       words,
       file,
-      projectApps: ground.namedApps,
-      drilling: ground.drilling,
+      projectApps: context.namedApps,
+      drilling: context.drilling,
       watch,
       stdout,
       stderr: process.stderr,
-      confirm: askOn(process.stdin, process.stderr, signal),
+      confirm: createTerminalPrompt(process.stdin, process.stderr, signal),
       signal,
     });
   } catch (error) {
@@ -73,21 +73,21 @@ export async function drillCommand(options: CommandMeans): Promise<number> {
     process.stderr.write(`paws-top: ${error.message}\n`);
     return drillExit['not-run'];
   } finally {
-    signal.removeEventListener('abort', leave);
+    signal.removeEventListener('abort', startHealTimeout);
     stopWaiting();
-    ground?.close();
+    context?.close();
     await watch.stop();
   }
   // Nothing is left to undo from here on, so a slow reader of the output must not block an interrupt.
-  const enough = signal.aborted ? sleep(mostTellingMs) : whenAborted(signal);
-  return Promise.race([tellResults(outcome, flags, stdout), enough.then(() => 130)]);
+  const gaveUp = signal.aborted ? sleep(maxPrintMs) : whenAborted(signal);
+  return Promise.race([printDrillResults(outcome, flags, stdout), gaveUp.then(() => 130)]);
 }
 
 /** After an interrupt, the maximum time spent printing results. */
-const mostTellingMs = 5_000;
+const maxPrintMs = 5_000;
 /** After an interrupt, the maximum time to wait for faults to be undone before the watchdog takes over. */
-const mostHealingMs = 15_000;
-function leaveToDeadMan(): never {
+const maxHealMs = 15_000;
+function exitAndLeaveToWatchdog(): never {
   process.stderr.write(
     'not everything is undone yet; it goes on without this process: paws-top heal says how far it is\n',
   );

@@ -11,12 +11,12 @@ export type Confirm = ((question: string) => Promise<string>) | null;
  * Requires the user to type the target's name, or `--yes`; for a remote engine, the host name, or `--yes-remote`.
  * @throws StackError `usage` without a terminal, `precondition` if the user types something else
  */
-export async function confirmed(
+export async function confirmDrill(
   { flags, confirm, signal }: { readonly flags: Flags; readonly confirm: Confirm; readonly signal: AbortSignal },
   remote: string | null,
   what: DrillPlan | { readonly name: string; readonly plan: DrillPlan },
 ): Promise<void> {
-  const [word, text] =
+  const [expected, text] =
     'name' in what ? [remote ?? what.name, what.name] : [what.confirm, `${what.drill.id}: ${what.drill.does}`];
   if (remote !== null ? flags.yesRemote : flags.yes || flags.yesRemote) return;
   if (confirm === null) {
@@ -27,13 +27,17 @@ export async function confirmed(
         : `the engine is on ${remote}: without a terminal to ask, a drill needs --yes-remote`,
     );
   }
-  const typed = await confirm(`${text}\nType ${word} to do it: `);
-  if (signal.aborted || typed.trim() !== word)
-    throw new StackError('precondition', `that is not ${word}: nothing was done`);
+  const typed = await confirm(`${text}\nType ${expected} to do it: `);
+  if (signal.aborted || typed.trim() !== expected)
+    throw new StackError('precondition', `that is not ${expected}: nothing was done`);
 }
 
 /** Creates a prompt on the given terminal; null if the streams are not TTYs. */
-export function askOn(input: NodeJS.ReadStream, output: NodeJS.WriteStream, signal: AbortSignal): Confirm {
+export function createTerminalPrompt(
+  input: NodeJS.ReadStream,
+  output: NodeJS.WriteStream,
+  signal: AbortSignal,
+): Confirm {
   if (input.isTTY !== true || output.isTTY !== true) return null;
   return async (question) => {
     const lines = createInterface({ input, output });

@@ -1,10 +1,10 @@
-import { catalogue } from '../../drills/catalogue.ts';
+import { drillCatalogue } from '../../drills/catalogue.ts';
 import { readHistory, readReportsSince } from '../../drills/report/history.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import { historyText } from './drill-runs-text.ts';
 
 /** `drill [ID] --history`: prints recent runs of one or all drills, and whether the latest run was faster. */
-export async function tellHistory(
+export async function printDrillHistory(
   options: TextOptions & {
     readonly env: NodeJS.ProcessEnv;
     readonly project: string;
@@ -15,14 +15,14 @@ export async function tellHistory(
   const { env, project, drill, write } = options;
   // Steps of drill files have ids that are not in the catalogue.
   const stored = drill === null ? (await readReportsSince(env, project, 0)).map((report) => report.drill) : [];
-  const ids = drill === null ? new Set([...catalogue.map(({ id }) => id), ...stored]) : [drill];
-  let told = 0;
+  const ids = drill === null ? new Set([...drillCatalogue.map(({ id }) => id), ...stored]) : [drill];
+  let printed = 0;
   for (const id of ids) {
     const history = await readHistory(env, project, id);
     if (drill === null && history.reports.length === 0) continue;
-    await write(`${told === 0 ? '' : '\n'}${historyText(id, history, options)}\n`);
-    told += 1;
+    await write(`${printed === 0 ? '' : '\n'}${historyText(id, history, options)}\n`);
+    printed += 1;
   }
-  if (told === 0) await write(`no drill was run on "${project}" yet, as far as is known here\n`);
+  if (printed === 0) await write(`no drill was run on "${project}" yet, as far as is known here\n`);
   return 0;
 }

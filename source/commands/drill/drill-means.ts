@@ -1,32 +1,39 @@
 import { drillsFor } from '../../drills/choose.ts';
-import type { Drilling } from '../../drills/drilling.ts';
-import type { Means } from '../../drills/drills.ts';
+import type { DrillRunner } from '../../drills/drilling.ts';
+import type { DrillControllerDependencies } from '../../drills/drills.ts';
 import { healJournals, isLeftBehind } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
-import { healingMeans } from '../stack/healing.ts';
+import { createHealDependencies } from '../stack/healing.ts';
 
 /** Builds the dependencies for running drills from the terminal UI. */
-export function drillMeans({
+export function createScreenDrillDependencies({
   drilling,
   apps,
   env,
   project,
 }: {
-  readonly drilling: Drilling;
-  readonly apps: Means['apps'];
+  readonly drilling: DrillRunner;
+  readonly apps: DrillControllerDependencies['apps'];
   readonly env: NodeJS.ProcessEnv;
   readonly project: string;
-}): Means {
+}): DrillControllerDependencies {
   const journal = openJournal({ env, project });
   return {
     drilling,
     apps,
     plans: (seen) => drillsFor(seen).map((drill) => drilling.plan(drill, seen)),
     async heal() {
-      const said: string[] = [];
-      const say = (sentence: string) => said.push(sentence);
-      await healJournals({ ...healingMeans(env), env, journals: [journal], which: 'all', now: Date.now, say });
-      return said;
+      const messages: string[] = [];
+      const say = (sentence: string) => messages.push(sentence);
+      await healJournals({
+        ...createHealDependencies(env),
+        env,
+        journals: [journal],
+        which: 'all',
+        now: Date.now,
+        say,
+      });
+      return messages;
     },
     async leftBehind() {
       const { entries } = await journal.list();

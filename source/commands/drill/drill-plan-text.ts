@@ -1,5 +1,5 @@
 import { measuredSystems } from '../../drills/measured.ts';
-import { limit, span } from '../../drills/words.ts';
+import { formatPredictedRange, formatTimeLimit } from '../../drills/words.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 
@@ -12,8 +12,8 @@ export function planText({ drill, breaks, predictions, tolerance, missing }: Dri
   const predicted = measuredSystems().flatMap((system) => {
     const prediction = predictions[system];
     if (prediction === undefined) return [];
-    const target = limit(drill.expects[system]?.targetMs ?? 0);
-    return [`  ${system.padEnd(8)} ${span(prediction)}, target ${target}: ${prediction.why}`];
+    const target = formatTimeLimit(drill.expects[system]?.targetMs ?? 0);
+    return [`  ${system.padEnd(8)} ${formatPredictedRange(prediction)}, target ${target}: ${prediction.why}`];
   });
   const spare = Object.entries(tolerance).map(([system, members]) => `${system} ${members}`);
   return [

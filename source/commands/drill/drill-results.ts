@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { StackError } from '../../base/errors.ts';
-import { repeated, type StepProblem } from '../../drills/repeat.ts';
+import { combineRuns, type StepProblem } from '../../drills/repeat.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { Flags } from '../flags.ts';
@@ -8,7 +8,7 @@ import { repeatText } from './drill-runs-text.ts';
 import { drillText, verdictLine } from './drill-text.ts';
 
 /** The results of all drills in one invocation. */
-export type Outcome = {
+export type DrillRunResults = {
   readonly name: string;
   readonly runs: readonly DrillReport[];
   /** Failures of the chain itself, such as an unmet `until` condition, as opposed to failures of its drills. */
@@ -29,10 +29,10 @@ export const drillExit: Readonly<Record<DrillVerdict, number>> = {
 const interrupted = 130;
 
 /** Writes the requested report files, prints the results and returns the exit code. */
-export async function tellResults(
-  outcome: Outcome,
+export async function printDrillResults(
+  outcome: DrillRunResults,
   flags: Flags,
-  how: TextOptions & { readonly write: (text: string) => Promise<void> },
+  output: TextOptions & { readonly write: (text: string) => Promise<void> },
 ): Promise<number> {
   const { name, runs, broken, runnable, stopped, unfinished } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExit['not-run'];
@@ -43,33 +43,37 @@ export async function tellResults(
       : []),
   ];
   // Write the files first, because the reader of stdout may be slow or gone.
-  const unwritten = await putReports(runs, problems, flags).then(
+  const writeError = await writeReportFiles(runs, problems, flags).then(
     () => null,
     (error: unknown) => error,
   );
   const [only] = runs;
-  const all = { ...repeated(name, runs, problems), ...(broken.length === 0 ? {} : { broken }) };
+  const all = { ...combineRuns(name, runs, problems), ...(broken.length === 0 ? {} : { broken }) };
   const { verdict } = all.summary;
   const isSingle = runs.length === 1 && broken.length === 0 && only?.verdict === verdict;
-  if (flags.json) await how.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
+  if (flags.json) await output.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
   else {
-    for (const report of runs) await how.write(`${drillText(report, how)}\n\n`);
-    if (runs.length > 1) await how.write(`${sameDrill(runs) ? repeatText(all, how) : tallyText(runs)}\n`);
-    if (problems.length > 0) await how.write(`${verdictLine(verdict, [name], how)}\n`);
-    for (const { why } of problems) await how.write(`${why}\n`);
+    for (const report of runs) await output.write(`${drillText(report, output)}\n\n`);
+    if (runs.length > 1) await output.write(`${sameDrill(runs) ? repeatText(all, output) : tallyText(runs)}\n`);
+    if (problems.length > 0) await output.write(`${verdictLine(verdict, [name], output)}\n`);
+    for (const { why } of problems) await output.write(`${why}\n`);
   }
-  if (unwritten !== null) throw unwritten;
+  if (writeError !== null) throw writeError;
   return stopped ? interrupted : drillExit[verdict];
 }
 
-async function putReports(runs: readonly DrillReport[], problems: readonly StepProblem[], flags: Flags): Promise<void> {
+async function writeReportFiles(
+  runs: readonly DrillReport[],
+  problems: readonly StepProblem[],
+  flags: Flags,
+): Promise<void> {
   if (flags.junit !== undefined) {
-    const { junit } = await import('../../drills/report/report-junit.ts');
-    await put(flags.junit, junit(runs, problems));
+    const { formatJunit } = await import('../../drills/report/report-junit.ts');
+    await writeReportFile(flags.junit, formatJunit(runs, problems));
   }
   if (flags.html !== undefined) {
-    const { html } = await import('../../drills/report/report-html.ts');
-    await put(flags.html, html(runs, problems));
+    const { renderHtmlReport } = await import('../../drills/report/report-html.ts');
+    await writeReportFile(flags.html, renderHtmlReport(runs, problems));
   }
 }
 
@@ -85,7 +89,7 @@ function tallyText(runs: readonly DrillReport[]): string {
   return `${rows.join('')}${passed} of ${runs.length} passed`;
 }
 
-async function put(path: string, text: string): Promise<void> {
+async function writeReportFile(path: string, text: string): Promise<void> {
   await writeFile(path, text).catch((cause: unknown) => {
     throw new StackError('rejected', `${path} cannot be written`, { cause });
   });

@@ -1,22 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type App, appsIn } from '../../base/app.ts';
+import { type App, parseApps } from '../../base/app.ts';
 import { StackError, toProblem } from '../../base/errors.ts';
-import { nameOf } from '../../drills/app/app.ts';
-import { catalogue } from '../../drills/catalogue.ts';
-import type { ChainStep, Condition } from '../../drills/chain.ts';
+import { redactedAppName } from '../../drills/app/app.ts';
+import { drillCatalogue } from '../../drills/catalogue.ts';
+import type { ChainStep, WaitCondition } from '../../drills/chain.ts';
 import { drillsFor, findDrill } from '../../drills/choose.ts';
-import type { Drilling } from '../../drills/drilling.ts';
+import type { DrillRunner } from '../../drills/drilling.ts';
 import type { DrillFile } from '../../drills/file/open.ts';
 import { drawDrills } from '../../drills/random.ts';
 import { isWritable } from '../../drills/recovery.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
-import { isWatched } from '../../stack/verdict.ts';
-import type { Drill, DrillPlan, DrillReport, Seen, Watch } from '../../systems/kit/drills/types.ts';
+import { hasMonitoredTargets } from '../../stack/verdict.ts';
+import type { Drill, DrillMonitor, DrillPlan, DrillReport, StackState } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
-import { type Confirm, confirmed } from './drill-confirm.ts';
-import { drillNews } from './drill-news.ts';
+import { type Confirm, confirmDrill } from './drill-confirm.ts';
+import { createProgressPrinter } from './drill-news.ts';
 import { planText } from './drill-plan-text.ts';
-import type { Outcome } from './drill-results.ts';
+import type { DrillRunResults } from './drill-results.ts';
 
 export type DrillOptions = {
   readonly flags: Flags;
@@ -25,8 +25,8 @@ export type DrillOptions = {
   readonly file?: DrillFile | undefined;
   /** Returns the applications listed in the project's configuration. */
   readonly projectApps?: () => Promise<readonly App[]>;
-  readonly drilling: Drilling;
-  readonly watch: Watch;
+  readonly drilling: DrillRunner;
+  readonly watch: DrillMonitor;
   readonly stdout: { write(text: string): Promise<void> };
   readonly stderr: { write(text: string): unknown };
   readonly confirm: Confirm;
@@ -34,27 +34,29 @@ export type DrillOptions = {
 };
 
 /** How long to wait for the stack to become ready: before the first drill, and between drills. */
-const readyMs = 15_000;
-const againReadyMs = 120_000;
+const readyTimeoutMs = 15_000;
+const nextDrillTimeoutMs = 120_000;
 
 /** `drill --list`: formats the drill catalogue without querying any stack. */
 export function drillList(json: boolean): string {
-  if (json) return `${JSON.stringify(catalogue, null, 2)}\n`;
-  const width = Math.max(...catalogue.map(({ id }) => id.length));
-  const rows = catalogue.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
+  if (json) return `${JSON.stringify(drillCatalogue, null, 2)}\n`;
+  const width = Math.max(...drillCatalogue.map(({ id }) => id.length));
+  const rows = drillCatalogue.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
   return `${rows.join('')}${'random'.padEnd(width)}  Draws --steps drills by --seed from those within the tolerance.\n`;
 }
 
 /** Runs the drills selected by the arguments and flags, one by one. @throws StackError `usage` if none is selected */
-export async function runDrills(options: DrillOptions): Promise<Outcome> {
+export async function runDrills(options: DrillOptions): Promise<DrillRunResults> {
   const { flags, drilling, watch, stdout, stderr, signal } = options;
-  const seen = await firstSight(watch, signal);
-  const { name, steps, untilFailed, apps: filed = [] } = await programOf(options, seen);
-  const apps = [...filed, ...appsOf(flags)];
-  const probed = (apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? [])).map(nameOf);
+  const seen = await waitForFirstState(watch, signal);
+  const { name, steps, untilFailed, apps: fileApps = [] } = await programOf(options, seen);
+  const apps = [...fileApps, ...appsOf(flags)];
+  const probed = (apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? [])).map(
+    redactedAppName,
+  );
   const runs: DrillReport[] = [];
   const broken: string[] = [];
-  let asked = false;
+  let isConfirmed = false;
   let runnable = true;
 
   for (const step of steps) {
@@ -64,12 +66,12 @@ export async function runDrills(options: DrillOptions): Promise<Outcome> {
       continue;
     }
     if (step.kind === 'until') {
-      if (flags.dryRun || (await cameTrue(watch, step, signal)) || signal.aborted) continue;
+      if (flags.dryRun || (await waitForCondition(watch, step, signal)) || signal.aborted) continue;
       broken.push(`${step.condition} did not come about within ${step.withinMs / 1000} s`);
       break;
     }
-    const patienceMs: number = runs.length > 0 ? againReadyMs : runnable ? readyMs : 0;
-    const plan: DrillPlan | null = await ready(options, step, patienceMs).catch((error: unknown) => {
+    const timeoutMs: number = runs.length > 0 ? nextDrillTimeoutMs : runnable ? readyTimeoutMs : 0;
+    const plan: DrillPlan | null = await planWhenReady(options, step, timeoutMs).catch((error: unknown) => {
       if (runs.length === 0) throw error;
       if (!signal.aborted) broken.push(toProblem(error).message); // still report the earlier results
       return null;
@@ -81,10 +83,15 @@ export async function runDrills(options: DrillOptions): Promise<Outcome> {
       runnable &&= plan.missing.length === 0;
       continue;
     }
-    if (!asked) await confirmed(options, drilling.facts().remote, steps.length === 1 ? plan : { name, plan });
-    asked = true;
+    if (!isConfirmed) await confirmDrill(options, drilling.facts().remote, steps.length === 1 ? plan : { name, plan });
+    isConfirmed = true;
     stderr.write(planText(plan));
-    const report = await drilling.run(plan, { apps, perSecond: flags.rate, signal, onProgress: drillNews(stderr) });
+    const report = await drilling.run(plan, {
+      apps,
+      perSecond: flags.rate,
+      signal,
+      onProgress: createProgressPrinter(stderr),
+    });
     runs.push(report);
     // Never inject another fault into a stack that has not healed.
     if (!report.healed || (untilFailed && (report.verdict !== 'passed' || broken.length > 0))) break;
@@ -101,12 +108,18 @@ function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[]
   };
   const named = appHeader.map((line) => /^([^:]+):\s*(.*)$/s.exec(line)?.slice(1) ?? fail("a header is 'Name: value'"));
   const headers = named.length === 0 ? undefined : Object.fromEntries(named);
-  const how = { method: flags.appMethod, headers, body: flags.appBody, status: flags.appStatus, text: flags.appText };
-  if (app.length === 0 && Object.values(how).some((value) => value !== undefined)) {
+  const requestOptions = {
+    method: flags.appMethod,
+    headers,
+    body: flags.appBody,
+    status: flags.appStatus,
+    text: flags.appText,
+  };
+  if (app.length === 0 && Object.values(requestOptions).some((value) => value !== undefined)) {
     fail('a method, header, body, status or text needs the URL that it is for');
   }
-  return appsIn(
-    [...app.map((url) => ({ url, ...how })), ...(appCommand === undefined ? [] : [{ command: appCommand }])],
+  return parseApps(
+    [...app.map((url) => ({ url, ...requestOptions })), ...(appCommand === undefined ? [] : [{ command: appCommand }])],
     fail,
   );
 }
@@ -120,7 +133,7 @@ type Program = {
   readonly apps?: readonly App[];
 };
 
-async function programOf({ flags, words, file, projectApps }: DrillOptions, seen: Seen): Promise<Program> {
+async function programOf({ flags, words, file, projectApps }: DrillOptions, seen: StackState): Promise<Program> {
   const [id] = words;
   const times = (drills: readonly (string | Drill)[]): readonly ChainStep[] =>
     Array.from({ length: flags.repeat }, () =>
@@ -139,7 +152,7 @@ async function programOf({ flags, words, file, projectApps }: DrillOptions, seen
     };
   }
   if (id === undefined) {
-    throw new StackError('usage', `say which drill: ${[...catalogue.map((one) => one.id), 'random'].join(', ')}`);
+    throw new StackError('usage', `say which drill: ${[...drillCatalogue.map((one) => one.id), 'random'].join(', ')}`);
   }
   if (id === 'random') {
     const drills = drawDrills({ seed: flags.seed, steps: flags.steps, drills: drillsFor(seen) });
@@ -148,9 +161,9 @@ async function programOf({ flags, words, file, projectApps }: DrillOptions, seen
   return { name: id, steps: times([findDrill(id, seen)]), untilFailed: false };
 }
 
-async function firstSight(watch: Watch, signal: AbortSignal): Promise<Seen> {
-  const isInvalid = ({ snapshot }: Seen): boolean => snapshot.engine.problem?.kind === 'usage';
-  const seen = await watch.until((now) => isWatched(now.snapshot) || isInvalid(now), readyMs, signal);
+async function waitForFirstState(watch: DrillMonitor, signal: AbortSignal): Promise<StackState> {
+  const isInvalid = ({ snapshot }: StackState): boolean => snapshot.engine.problem?.kind === 'usage';
+  const seen = await watch.until((now) => hasMonitoredTargets(now.snapshot) || isInvalid(now), readyTimeoutMs, signal);
   if (seen !== null) requireValidFiles(seen.snapshot);
   if (seen === null)
     throw new StackError('no-engine', 'there is nothing to drill: no container of a known system was found');
@@ -158,19 +171,19 @@ async function firstSight(watch: Watch, signal: AbortSignal): Promise<Seen> {
 }
 
 /** Returns the drill's plan as soon as it has no blockers, or with its blockers when the timeout expires. */
-async function ready(
+async function planWhenReady(
   { drilling, watch, stderr, signal }: DrillOptions,
   { drill, limits }: Extract<ChainStep, { kind: 'drill' }>,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<DrillPlan> {
-  const seen = watch.latest() ?? (await firstSight(watch, signal));
+  const seen = watch.latest() ?? (await waitForFirstState(watch, signal));
   const found = typeof drill === 'string' ? findDrill(drill, seen) : drill;
   const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
-  const fulfilled = (now: Seen) => drilling.plan(wanted, now).missing.length === 0;
-  const deadline = performance.now() + patienceMs;
+  const fulfilled = (now: StackState) => drilling.plan(wanted, now).missing.length === 0;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
-    const known = await drilling
+    const isRefreshed = await drilling
       .refresh(delays, (text) => stderr.write(`${text}\n`))
       .then(() => true)
       .catch((error: unknown) => {
@@ -178,20 +191,25 @@ async function ready(
         return false; // a busy engine may time out once and respond the next time
       });
     const left = deadline - performance.now();
-    const waitMs = Math.max(0, Math.min(left, lookAgainMs));
-    const fit = await watch.until((now) => known && fulfilled(now), waitMs, signal).catch(() => null);
-    if (fit !== null || left <= 0 || signal.aborted) return drilling.plan(wanted, fit ?? watch.latest() ?? seen);
+    const waitMs = Math.max(0, Math.min(left, recheckIntervalMs));
+    const readyState = await watch.until((now) => isRefreshed && fulfilled(now), waitMs, signal).catch(() => null);
+    if (readyState !== null || left <= 0 || signal.aborted)
+      return drilling.plan(wanted, readyState ?? watch.latest() ?? seen);
   }
 }
 /** Poll interval for the journal and for other processes' drills, which the monitor does not report. */
-const lookAgainMs = 1_000;
+const recheckIntervalMs = 1_000;
 
 type Until = Extract<ChainStep, { kind: 'until' }>;
 
-async function cameTrue(watch: Watch, { condition, withinMs }: Until, signal: AbortSignal): Promise<boolean> {
+async function waitForCondition(
+  watch: DrillMonitor,
+  { condition, withinMs }: Until,
+  signal: AbortSignal,
+): Promise<boolean> {
   await watch.refresh();
-  return (await watch.until((seen) => holds(condition, seen), withinMs, signal).catch(() => null)) !== null;
+  return (await watch.until((seen) => isConditionMet(condition, seen), withinMs, signal).catch(() => null)) !== null;
 }
 
-const holds = (condition: Condition, seen: Seen): boolean =>
+const isConditionMet = (condition: WaitCondition, seen: StackState): boolean =>
   condition === 'ok' ? seen.report.verdict.level === 'ok' : isWritable(seen, condition.slice(0, -'.writable'.length));

@@ -1,15 +1,15 @@
 import type { App } from '../../base/app.ts';
 import { findApps } from '../../drills/app/found.ts';
-import { type Drilling, openDrilling } from '../../drills/drilling.ts';
+import { createDrillRunner, type DrillRunner } from '../../drills/drilling.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { ensureNettools } from '../../engine/nettools.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { saidOf } from '../../systems/find/said.ts';
+import { loadProjectConfig } from '../../systems/find/said.ts';
 import { survey } from '../../systems/find/survey.ts';
-import type { Seen, Watch } from '../../systems/kit/drills/types.ts';
-import { waysOf } from '../ways-of.ts';
+import type { DrillMonitor, StackState } from '../../systems/kit/drills/types.ts';
+import { filterConnectionsByCluster } from '../ways-of.ts';
 
-export type GroundOptions = {
+export type OpenDrillContextOptions = {
   /** The value of `--host`; null to auto-detect the engine. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
@@ -17,16 +17,16 @@ export type GroundOptions = {
   /** The value of `--cluster`; null if the stack has one cluster per system. */
   readonly cluster: string | null;
   /** Returns the stack's current state. */
-  readonly seen: () => Seen | null;
+  readonly seen: () => StackState | null;
   /** Opens a monitor that polls faster than the UI's. */
-  readonly openWatch: () => Promise<Watch>;
+  readonly openWatch: () => Promise<DrillMonitor>;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
 };
 
 /** Opens a new engine connection and returns the context that drills run in. */
-export async function openGround(options: GroundOptions): Promise<{
-  readonly drilling: Drilling;
+export async function openDrillContext(options: OpenDrillContextOptions): Promise<{
+  readonly drilling: DrillRunner;
   /** Returns the applications in the project's configuration, or else the auto-discovered ones. */
   readonly apps: () => Promise<readonly App[]>;
   /** Returns only the applications in the project's configuration. */
@@ -35,30 +35,31 @@ export async function openGround(options: GroundOptions): Promise<{
 }> {
   const { host, env, project, cluster, seen, openWatch, program } = options;
   const engine = await connectEngine({ host, env });
-  const named = async (): Promise<readonly App[]> => {
+  const configuredApps = async (): Promise<readonly App[]> => {
     if (engine.listed !== undefined) return engine.listed.apps;
     const all = await engine.list();
     const own = all.filter(({ container }) => container.project === project);
-    return (await saidOf(own, all))?.apps ?? [];
+    return (await loadProjectConfig(own, all))?.apps ?? [];
   };
-  const drilling = openDrilling({
+  const drilling = createDrillRunner({
     ground: {
       engine,
       openWatch,
-      apps: named,
+      apps: configuredApps,
       project,
       host,
       env,
-      survey: async () => waysOf(cluster, (await survey(engine, await engine.list(), { project })).access, seen()),
+      survey: async () =>
+        filterConnectionsByCluster(cluster, (await survey(engine, await engine.list(), { project })).access, seen()),
     },
     deadManArgv: [...program, 'heal', '--dead-man'],
     ensureNettools: (onStep) => ensureNettools({ engine, env, project, onStep }),
   });
   return {
     drilling,
-    namedApps: named,
+    namedApps: configuredApps,
     async apps() {
-      const own = await named();
+      const own = await configuredApps();
       const now = seen();
       return own.length > 0 || now === null ? own : findApps(now, engine);
     },
@@ -66,11 +67,11 @@ export async function openGround(options: GroundOptions): Promise<{
   };
 }
 
-/** Starts the monitor and wraps it in the `Watch` interface that drills use. */
-export function watchOf(monitor: Monitor): Watch {
+/** Starts the monitor and wraps it in the `DrillMonitor` interface that drills use. */
+export function watchOf(monitor: Monitor): DrillMonitor {
   const { store } = monitor;
   monitor.start();
-  const latest = (): Seen | null => store.get();
+  const latest = (): StackState | null => store.get();
 
   return {
     latest,
@@ -84,16 +85,16 @@ export function watchOf(monitor: Monitor): Watch {
           signal?.removeEventListener('abort', aborted);
           finish();
         };
-        const look = (): void => {
+        const check = (): void => {
           const seen = latest();
           if (seen !== null && fulfilled(seen)) settle(() => resolve(seen));
         };
         const aborted = () => settle(() => reject(signal?.reason));
         const timer = setTimeout(() => settle(() => resolve(null)), deadlineMs);
-        const unsubscribe = store.subscribe(look);
+        const unsubscribe = store.subscribe(check);
         if (signal?.aborted) return aborted();
         signal?.addEventListener('abort', aborted, { once: true });
-        look();
+        check();
       });
     },
   };

@@ -1,10 +1,10 @@
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { healAtStart } from '../stack/heal.ts';
-import { healingMeans } from '../stack/healing.ts';
+import { createHealDependencies } from '../stack/healing.ts';
 
 /** Undoes faults left over from an earlier run at startup, unless the UI will offer to do so. Returns those remaining. */
-export async function leftAtStart(
+export async function healLeftoverFaults(
   flags: Flags,
   env: NodeJS.ProcessEnv,
   headless: boolean,
@@ -13,7 +13,7 @@ export async function leftAtStart(
   const left = await healAtStart({
     env,
     project: flags.project ?? null,
-    ...healingMeans(env),
+    ...createHealDependencies(env),
     heal: headless && flags.heal && !flags.readOnly,
     say,
   });

@@ -1,20 +1,20 @@
-import type { Told } from '../../base/events.ts';
+import type { EventInput } from '../../base/events.ts';
 import { isOnEngine, openJournal } from '../../drills/journal/journal.ts';
 import { readReportsSince } from '../../drills/report/history.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import { memories } from './events-memory.ts';
+import { reconstructPastEvents } from './events-memory.ts';
 
 export type Backlog = {
   /** The past events, sorted by time. */
-  readonly told: readonly Told[];
+  readonly told: readonly EventInput[];
   /** Reports of the drills that ended in the time range. */
   readonly reports: readonly DrillReport[];
 };
 
 /** How far back to load events by default. */
-export const usualMs = 3_600_000;
+export const defaultLookbackMs = 3_600_000;
 
 /**
  * Loads past events in a range (epoch ms) from the engine, Patroni's history and saved drill reports.
@@ -27,7 +27,7 @@ export async function readBacklog(
   if (snapshot.stack === '') return { told: [], reports: [] };
   const { ms: aheadMs } = await engine.skew();
   const ids = snapshot.containers.map(({ id }) => id).filter((id) => id !== '');
-  const [happened, boxes, reports, faults] = await Promise.all([
+  const [engineEvents, inspected, reports, faults] = await Promise.all([
     engine.happened(range.since + aheadMs, range.until + aheadMs),
     Promise.all(ids.map((id) => engine.inspect(id).catch(() => null))), // one hung container must not hide the others
     readReportsSince(env, snapshot.stack, range.since),
@@ -38,6 +38,9 @@ export async function readBacklog(
         () => [],
       ),
   ]);
-  const found = boxes.filter((box) => box !== null);
-  return { told: memories({ snapshot, engine: happened, boxes: found, reports, faults, aheadMs }, range), reports };
+  const found = inspected.filter((details) => details !== null);
+  return {
+    told: reconstructPastEvents({ snapshot, engine: engineEvents, boxes: found, reports, faults, aheadMs }, range),
+    reports,
+  };
 }

@@ -1,7 +1,7 @@
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { parseSince } from '../logs/logs-words.ts';
 import { recordingPath } from '../recording-path.ts';
-import { inOrder } from './events-tell.ts';
+import { formatTimelineLines } from './events-tell.ts';
 import type { EventFormat } from './events-text.ts';
 
 /**
@@ -22,7 +22,7 @@ export function recordedLines(
     const end = recording.past.range?.to ?? Date.now();
     const from = since === undefined ? Number.NEGATIVE_INFINITY : parseSince(since, end).ms;
     const incidents = recording.incidents.filter(({ to }) => to === null || to >= from);
-    return inOrder(
+    return formatTimelineLines(
       recording.events.filter(({ at }) => at >= from),
       incidents,
       format,

@@ -1,39 +1,44 @@
-import type { Part, StackEvent } from '../../base/events.ts';
-import { plain } from '../../base/format.ts';
+import type { StackComponent, StackEvent } from '../../base/events.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import { brokenText } from './events-memory.ts';
+import { injectedFaultText } from './events-memory.ts';
 
 /** Matching tolerance: the engine's event comes slightly before or after the drill's recorded injection time. */
-const aboutMs = 1_000;
+const toleranceMs = 1_000;
 
 /**
  * Returns the incidents that drills caused and measured, sorted by end time, each linked to its `events`. A drill
  * yields no incident if its system never regained redundancy or stayed healthy throughout. Pure.
  */
-export function drilledIncidents(reports: readonly DrillReport[], events: readonly StackEvent[]): readonly Incident[] {
+export function incidentsFromDrills(
+  reports: readonly DrillReport[],
+  events: readonly StackEvent[],
+): readonly Incident[] {
   return reports
     .flatMap(({ drill, target, fault, injectedAt, systems }) => {
       if (injectedAt === null) return [];
       const from = Date.parse(injectedAt);
-      const by = `drill ${plain(drill)}`;
+      const by = `drill ${sanitizeLine(drill)}`;
       return systems.flatMap(({ system, phases, outageMs }): Incident[] => {
         if (phases.redundantMs === null || phases.redundantMs <= 0) return [];
         const to = from + phases.redundantMs;
         const own = events.filter(
           (event) =>
-            event.at >= from - aboutMs && event.at <= to + aboutMs && (event.by === by || event.source === system),
+            event.at >= from - toleranceMs &&
+            event.at <= to + toleranceMs &&
+            (event.by === by || event.source === system),
         );
         const [first] = own;
         if (first === undefined) return [];
         return [
           {
             id: first.id,
-            system: system as Part,
+            system: system as StackComponent,
             from,
             to,
-            cause: { text: brokenText({ fault, target }), by },
-            affected: target.split(', ').map(plain),
+            cause: { text: injectedFaultText({ fault, target }), by },
+            affected: target.split(', ').map(sanitizeLine),
             phases,
             outageMs,
             outageSince: null,

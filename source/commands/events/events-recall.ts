@@ -1,10 +1,10 @@
 import { connectEngine } from '../../engine/connect.ts';
 import type { Monitor } from '../../monitor/types.ts';
-import { readBacklog, usualMs } from './events-backlog.ts';
-import { drilledIncidents } from './events-incidents.ts';
+import { defaultLookbackMs, readBacklog } from './events-backlog.ts';
+import { incidentsFromDrills } from './events-incidents.ts';
 
 /** Adds the hour before monitoring began to a monitor's timeline. @throws StackError if the engine is unreachable */
-export async function recallHour(
+export async function backfillLastHour(
   monitor: Monitor,
   { host, env }: { readonly host: string | null; readonly env: NodeJS.ProcessEnv },
 ): Promise<void> {
@@ -16,9 +16,9 @@ export async function recallHour(
     const until = first.at;
     const { told, reports } = await readBacklog(
       { engine, env, snapshot: view.snapshot },
-      { since: until - usualMs, until },
+      { since: until - defaultLookbackMs, until },
     );
-    monitor.recall(told, (events) => drilledIncidents(reports, events));
+    monitor.recall(told, (events) => incidentsFromDrills(reports, events));
   } finally {
     engine.close();
   }

@@ -1,22 +1,22 @@
-import { inTime } from '../../base/event-order.ts';
+import { sortEventsByTime } from '../../base/event-order.ts';
 import type { StackEvent } from '../../base/events.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
-import type { Output } from '../logs/logs-output.ts';
+import type { PipeOutput } from '../logs/logs-output.ts';
 import type { Backlog } from './events-backlog.ts';
-import { drilledIncidents } from './events-incidents.ts';
+import { incidentsFromDrills } from './events-incidents.ts';
 import type { EventFormat } from './events-text.ts';
 
-export type TellOptions = {
+export type PrintEventsOptions = {
   /** A monitor that has not been started yet. */
   readonly monitor: Monitor;
   /** Loads the past events up to `until` (epoch ms). */
   readonly readBacklog: (snapshot: Snapshot, until: number) => Promise<Backlog>;
   readonly format: EventFormat;
-  readonly output: Output;
+  readonly output: PipeOutput;
   readonly ended: AbortSignal;
 };
 
@@ -24,19 +24,26 @@ export type TellOptions = {
  * Prints the past events and resolves with the number of lines. It does not wait for them to be flushed, because the
  * reader may be slow or gone. @throws StackError if the events cannot be loaded
  */
-export async function tellPast({ monitor, readBacklog, format, output }: Omit<TellOptions, 'ended'>): Promise<number> {
+export async function printPastEvents({
+  monitor,
+  readBacklog,
+  format,
+  output,
+}: Omit<PrintEventsOptions, 'ended'>): Promise<number> {
   await monitor.refresh();
   const { snapshot } = viewOf(monitor);
   requireValidFiles(snapshot);
   const { told, reports } = await readBacklog(snapshot, Date.now());
-  monitor.recall(told, (events) => drilledIncidents(reports, events));
+  monitor.recall(told, (events) => incidentsFromDrills(reports, events));
   const lines = pastLines(monitor, format);
   void output.write(Buffer.from(lines.join('')));
   return lines.length;
 }
 
 /** Prints past and then live events until aborted or the output closes. `say` gets errors from loading past events. */
-export async function tellOn(options: TellOptions & { readonly say: (error: unknown) => void }): Promise<void> {
+export async function followEvents(
+  options: PrintEventsOptions & { readonly say: (error: unknown) => void },
+): Promise<void> {
   const { monitor, readBacklog, format, output, ended, say } = options;
   const over = whenAborted(ended);
   monitor.start();
@@ -46,21 +53,21 @@ export async function tellOn(options: TellOptions & { readonly say: (error: unkn
   try {
     const backlog = await Promise.race([readBacklog(viewOf(monitor).snapshot, begun.at), over]);
     if (backlog === undefined) return;
-    monitor.recall(backlog.told, (events) => drilledIncidents(backlog.reports, events));
+    monitor.recall(backlog.told, (events) => incidentsFromDrills(backlog.reports, events));
   } catch (error) {
     say(error);
   }
   const pending = pastLines(monitor, format);
   let wake = Promise.withResolvers<void>();
-  const news = createNews(format);
-  const look = (): void => {
-    const fresh = news(viewOf(monitor));
+  const formatNew = createIncrementalFormatter(format);
+  const onChange = (): void => {
+    const fresh = formatNew(viewOf(monitor));
     pending.push(...fresh);
     if (pending.length > 0) wake.resolve();
   };
-  const unsubscribe = monitor.store.subscribe(look);
+  const unsubscribe = monitor.store.subscribe(onChange);
   try {
-    look();
+    onChange();
     while (!ended.aborted) {
       await Promise.race([wake.promise, over]);
       wake = Promise.withResolvers();
@@ -75,28 +82,28 @@ export async function tellOn(options: TellOptions & { readonly say: (error: unkn
 function pastLines(monitor: Monitor, format: EventFormat): string[] {
   const { events, incidents } = viewOf(monitor);
   const isPast = ({ id }: { readonly id: number }): boolean => id < 0;
-  return inOrder(events.filter(isPast), incidents.filter(isPast), format);
+  return formatTimelineLines(events.filter(isPast), incidents.filter(isPast), format);
 }
 
 /** Resolves with the event that marks the start of monitoring; every later change produces an event. */
 function firstEvent({ store }: Monitor): Promise<StackEvent> {
   return new Promise((resolve) => {
-    const look = (): boolean => {
+    const onChange = (): boolean => {
       const first = store.get()?.events[0];
       if (first === undefined) return false;
       unsubscribe();
       resolve(first);
       return true;
     };
-    const unsubscribe = store.subscribe(look);
-    look();
+    const unsubscribe = store.subscribe(onChange);
+    onChange();
   });
 }
 
-type Seen = { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] };
+type TimelineView = { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] };
 
 /** Returns a function that formats only what is new: each event once, each incident when it opens and closes. */
-function createNews(format: EventFormat): (view: Seen) => readonly string[] {
+function createIncrementalFormatter(format: EventFormat): (view: TimelineView) => readonly string[] {
   let lastId = 0;
   let before: readonly Incident[] | null = null;
   const ends = new Map<number, number | null>();
@@ -116,11 +123,15 @@ function createNews(format: EventFormat): (view: Seen) => readonly string[] {
 }
 
 /** Formats events by time, placing each incident after the events that happened up to its end. */
-export function inOrder(events: readonly StackEvent[], incidents: readonly Incident[], format: EventFormat): string[] {
+export function formatTimelineLines(
+  events: readonly StackEvent[],
+  incidents: readonly Incident[],
+  format: EventFormat,
+): string[] {
   const closed = incidents.toSorted((a, b) => (a.to ?? Number.POSITIVE_INFINITY) - (b.to ?? Number.POSITIVE_INFINITY));
   const lines: string[] = [];
   let next = 0;
-  for (const event of inTime(events)) {
+  for (const event of sortEventsByTime(events)) {
     for (; (closed[next]?.to ?? Number.POSITIVE_INFINITY) < event.at; next += 1) {
       const due = closed[next];
       if (due !== undefined) lines.push(format.incident(due));

@@ -1,7 +1,7 @@
-import { whoText } from '../../base/event-text.ts';
+import { eventAttribution } from '../../base/event-text.ts';
 import type { StackEvent } from '../../base/events.ts';
-import { pad, plain } from '../../base/format.ts';
-import { incidentText } from '../../stack/incident-text.ts';
+import { pad, sanitizeLine } from '../../base/format.ts';
+import { formatIncident } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import { asciiOnly, type Colour, paint, type TextOptions } from '../../text/plain-table.ts';
 
@@ -19,8 +19,8 @@ const pastOf = (id: number): { readonly past?: true } => (id < 0 ? { past: true 
 export const eventsJson: EventFormat = {
   event({ id, at, seenAt, source, by, subject, level, text, fact }) {
     const times = { at: iso(at), seenAt: iso(seenAt) };
-    const told = { schema: 1, id, ...times, source, by, subject, level, text };
-    return line({ ...told, ...(fact === null ? {} : { fact }), ...pastOf(id) });
+    const fields = { schema: 1, id, ...times, source, by, subject, level, text };
+    return line({ ...fields, ...(fact === null ? {} : { fact }), ...pastOf(id) });
   },
   incident(incident) {
     const { from, to, outageSince, outageMs, phases, open: _, ...rest } = incident;
@@ -31,7 +31,7 @@ export const eventsJson: EventFormat = {
     const times = { from: iso(from), to: isoOrNull(to), outageSince: isoOrNull(outageSince) };
     return line({
       schema: 1,
-      incident: { ...rest, ...spans, ...times, text: incidentText(incident) },
+      incident: { ...rest, ...spans, ...times, text: formatIncident(incident) },
       ...pastOf(incident.id),
     });
   },
@@ -55,28 +55,28 @@ const marks: Readonly<Record<StackEvent['level'], readonly [string, string, Colo
  */
 export function eventsText({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
   let day = dayOf(now);
-  const written = (
+  const formatLine = (
     at: number,
     [sign, plainSign, colour]: readonly [string, string, Colour],
-    who: string,
+    origin: string,
     text: string,
   ) => {
     const own = dayOf(at);
     const date = own === day ? '' : `${paint(own, 'bold', color)}\n`;
     day = own;
     const mark = paint(ascii ? plainSign : sign, colour, color);
-    const said = ascii ? asciiOnly(text) : text;
-    return `${date}${paint(clock(at), 'dim', color)} ${mark} ${paint(pad(who, 8), 'dim', color)} ${said}\n`;
+    const message = ascii ? asciiOnly(text) : text;
+    return `${date}${paint(clock(at), 'dim', color)} ${mark} ${paint(pad(origin, 8), 'dim', color)} ${message}\n`;
   };
   return {
     event(event) {
-      const who = plain(whoText(event));
-      const said = plain(event.text) + (who === '' ? '' : paint(who, 'dim', color));
-      return written(event.at, marks[event.level], event.source, said);
+      const origin = sanitizeLine(eventAttribution(event));
+      const message = sanitizeLine(event.text) + (origin === '' ? '' : paint(origin, 'dim', color));
+      return formatLine(event.at, marks[event.level], event.source, message);
     },
     incident(incident) {
       if (incident.to === null) return '';
-      return written(incident.to, ['■', '#', 'bold'], 'incident', paint(incidentText(incident), 'bold', color));
+      return formatLine(incident.to, ['■', '#', 'bold'], 'incident', paint(formatIncident(incident), 'bold', color));
     },
   };
 }

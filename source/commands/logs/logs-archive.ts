@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { withLock } from '../../drills/journal/lock.ts';
-import { type Archive, openArchive, readArchived } from '../../logs/archive/archive-read.ts';
+import { type LogArchive, openArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { openArchiveWriter } from '../../logs/archive/archive-write.ts';
-import { createFollowing } from '../../logs/follow/following.ts';
-import { compare } from '../../logs/merge.ts';
-import type { Line, Moment } from '../../logs/types.ts';
+import { createStackLogFollower } from '../../logs/follow/following.ts';
+import { compareTimestamps } from '../../logs/merge.ts';
+import type { LogLine, LogTimestamp } from '../../logs/types.ts';
 import { after } from '../after.ts';
-import { chosen, createSources, type LogsOptions, whenAborted } from './logs-choice.ts';
-import { createTrouble } from './logs-trouble.ts';
+import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-choice.ts';
+import { createLogErrorReporter } from './logs-trouble.ts';
 import { parseSince } from './logs-words.ts';
 
 const flushMs = 1_000;
@@ -19,25 +19,25 @@ const overlapMs = 1_000;
  * `paws-top logs --archive DIR`: archives the services' logs until interrupted, or only the existing lines with
  * `--no-follow`. It resumes where the archive ends and writes no line twice.
  */
-export async function archiveLogs(options: LogsOptions): Promise<number> {
+export async function archiveLogs(options: LogsCommandOptions): Promise<number> {
   const {
     flags: { archive: dir = '.' },
   } = options;
   const folder = join(dir, '.lock');
   try {
-    return await withLock(folder, () => keep(options, dir), { waitMs: 1_000, what: `archiving into ${dir}` });
+    return await withLock(folder, () => writeArchive(options, dir), { waitMs: 1_000, what: `archiving into ${dir}` });
   } catch (error) {
     if (error instanceof StackError || (error as NodeJS.ErrnoException).code === undefined) throw error;
     throw new StackError('precondition', `${dir} cannot be written`, { cause: error });
   }
 }
 
-async function keep(options: LogsOptions, dir: string): Promise<number> {
+async function writeArchive(options: LogsCommandOptions, dir: string): Promise<number> {
   const { flags, say, interrupted } = options;
-  const range = await Promise.race([chosen(options), whenAborted(interrupted)]);
+  const range = await Promise.race([resolveLogSelection(options), whenAborted(interrupted)]);
   if (range === undefined) return 130;
   const writing = Promise.withResolvers<never>();
-  const sources = createSources();
+  const sources = createLogSourceRegistry();
   const writer = await openArchiveWriter({
     dir,
     limit: flags.archiveSize,
@@ -46,28 +46,28 @@ async function keep(options: LogsOptions, dir: string): Promise<number> {
   });
   const before = await endsOf(await openArchive(dir), interrupted);
   const numbers: number[] = [];
-  let holding = false;
+  let isPaused = false;
 
-  function sink(line: Line): void {
+  function sink(line: LogLine): void {
     const number = numbers[line.source];
     const source = number === undefined ? null : sources.get(number);
     if (source === null || number === undefined || before.get(source.container)?.has(line)) return;
-    if (writer.add({ ...line, source: number }) || holding) return;
-    holding = true;
+    if (writer.add({ ...line, source: number }) || isPaused) return;
+    isPaused = true;
     for (let index = 0; index < numbers.length; index++) reading.hold(index, true);
     writer.written().then(() => {
-      holding = false;
+      isPaused = false;
       for (let index = 0; index < numbers.length; index++) reading.hold(index, false);
     }, writing.reject);
   }
 
-  const asked = flags.since === undefined ? everything : parseSince(flags.since, Date.now());
-  const reading = createFollowing({
+  const requestedSince = flags.since === undefined ? epochStart : parseSince(flags.since, Date.now());
+  const reading = createStackLogFollower({
     connect: range.connect,
     project: () => range.project,
     sink,
     bound: Number.POSITIVE_INFINITY,
-    since: (container) => laterOf(before.get(container)?.from, asked),
+    since: (container) => laterOf(before.get(container)?.from, requestedSince),
     follow: flags.follow ?? true,
     ...(flags.tail === undefined ? {} : { tail: flags.tail }),
     now: Date.now,
@@ -76,17 +76,17 @@ async function keep(options: LogsOptions, dir: string): Promise<number> {
   reading.subscribe(() => {
     for (const { source } of reading.sources) numbers[source.index] = sources.numberOf(source);
   });
-  const trouble = createTrouble(say, flags.follow ?? true);
-  trouble.watch(reading, range.services);
+  const errorReporter = createLogErrorReporter(say, flags.follow ?? true);
+  errorReporter.watch(reading, range.services);
   const flushing = setInterval(() => void writer.flush().catch(writing.reject), flushMs);
   const size = flags.archiveSize / 2 ** 20;
-  const many = range.services?.join(', ') ?? `all services (${range.containers.length})`;
+  const servicesText = range.services?.join(', ') ?? `all services (${range.containers.length})`;
   say(
-    `archiving ${many} into ${dir}, ${size >= 1_024 ? `${+(size / 1_024).toFixed(1)} GB` : `${+size.toFixed(1)} MB`} at most`,
+    `archiving ${servicesText} into ${dir}, ${size >= 1_024 ? `${+(size / 1_024).toFixed(1)} GB` : `${+size.toFixed(1)} MB`} at most`,
   );
   reading.choose(range.services);
   try {
-    await Promise.race([reading.done, writing.promise, trouble.givenUp, whenAborted(interrupted)]);
+    await Promise.race([reading.done, writing.promise, errorReporter.givenUp, whenAborted(interrupted)]);
     const all = reading.trouble === null;
     await writer.close();
     if (interrupted.aborted) return 130;
@@ -94,57 +94,57 @@ async function keep(options: LogsOptions, dir: string): Promise<number> {
     return 0;
   } finally {
     clearInterval(flushing);
-    trouble.stop();
+    errorReporter.stop();
     reading.stop();
   }
 }
 
-const everything: Moment = { ms: 0, ns: 0 };
+const epochStart: LogTimestamp = { ms: 0, ns: 0 };
 
 /** The end of a container's archived log. */
-type End = {
-  readonly from: Moment;
+type ArchiveEnd = {
+  readonly from: LogTimestamp;
   /** Whether a line is already archived. Must be called once per line, in log order. */
-  has(line: Line): boolean;
+  has(line: LogLine): boolean;
 };
 
 /** Reads the end of each container's archived log, keyed by container. */
-async function endsOf(archive: Archive, signal: AbortSignal): Promise<ReadonlyMap<string, End>> {
-  const ends = new Map<string, End>();
+async function endsOf(archive: LogArchive, signal: AbortSignal): Promise<ReadonlyMap<string, ArchiveEnd>> {
+  const ends = new Map<string, ArchiveEnd>();
   for (const { container, files } of archive.sources) {
     const range = { dir: archive.dir, tail: null, ready: async () => {}, say: () => {}, signal };
-    let last: Moment | null = null;
-    const newest = (at: Moment, kind: Line['kind']): void => {
-      if (kind !== 'note' && (last === null || compare(last, at) < 0)) last = at;
+    let last: LogTimestamp | null = null;
+    const newest = (at: LogTimestamp, kind: LogLine['kind']): void => {
+      if (kind !== 'note' && (last === null || compareTimestamps(last, at) < 0)) last = at;
     };
     // The newest file may contain nothing but an incomplete write, so fall back to older files.
     for (let index = files.length - 1; index >= 0 && last === null; index--) {
-      await readArchived({ ...range, files: files.slice(index, index + 1), since: null, line: newest });
+      await readArchivedLines({ ...range, files: files.slice(index, index + 1), since: null, line: newest });
     }
     if (last === null) continue;
-    const from: Moment = { ms: (last as Moment).ms - overlapMs, ns: 0 };
+    const from: LogTimestamp = { ms: (last as LogTimestamp).ms - overlapMs, ns: 0 };
     const counts = new Map<number, number>();
-    const count = (at: Moment, kind: Line['kind']): void => {
+    const count = (at: LogTimestamp, kind: LogLine['kind']): void => {
       if (kind === 'note') return;
       const key = keyOf(at, kind, from);
       counts.set(key, (counts.get(key) ?? 0) + 1);
     };
-    await readArchived({ ...range, files, since: from, line: count });
+    await readArchivedLines({ ...range, files, since: from, line: count });
     ends.set(container, endOf(from, counts));
   }
   return ends;
 }
 
 /** A numeric key, which is cheaper than a string: one second may contain hundreds of thousands of lines. */
-const keyOf = ({ ms, ns }: Moment, kind: Line['kind'], from: Moment): number =>
+const keyOf = ({ ms, ns }: LogTimestamp, kind: LogLine['kind'], from: LogTimestamp): number =>
   2 * ((ms - from.ms) * 1e6 + ns) + (kind === 'err' ? 1 : 0);
 
-function endOf(from: Moment, counts: Map<number, number>): End {
+function endOf(from: LogTimestamp, counts: Map<number, number>): ArchiveEnd {
   return {
     from,
     has({ kind, at }) {
       if (kind === 'note') return false;
-      if (compare(at, from) < 0) return true;
+      if (compareTimestamps(at, from) < 0) return true;
       if (counts.size === 0) return false;
       const key = keyOf(at, kind, from);
       const count = counts.get(key) ?? 0;
@@ -156,6 +156,6 @@ function endOf(from: Moment, counts: Map<number, number>): End {
 }
 
 /** Returns the time from which to request logs, so that archived lines are not fetched again. */
-function laterOf(end: Moment | undefined, asked: Moment): Moment {
-  return end === undefined || compare(end, asked) < 0 ? asked : end;
+function laterOf(end: LogTimestamp | undefined, requestedSince: LogTimestamp): LogTimestamp {
+  return end === undefined || compareTimestamps(end, requestedSince) < 0 ? requestedSince : end;
 }

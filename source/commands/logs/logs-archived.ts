@@ -1,17 +1,17 @@
-import { type Archive, readArchived } from '../../logs/archive/archive-read.ts';
-import { entryTracker } from '../../logs/entries.ts';
-import { isSelected, nameReplicas, type Origin } from '../../logs/source-names.ts';
-import type { Moment } from '../../logs/types.ts';
-import type { Printer } from './logs-printer.ts';
+import { type LogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
+import { createEntryTracker } from '../../logs/entries.ts';
+import { isSelected, type LogOrigin, nameReplicas } from '../../logs/source-names.ts';
+import type { LogTimestamp } from '../../logs/types.ts';
+import type { LogPrinter } from './logs-printer.ts';
 
 export type ArchivedOptions = {
-  readonly archive: Archive;
+  readonly archive: LogArchive;
   /** null selects all services. */
   readonly services: readonly string[] | null;
-  readonly since: Moment | null;
+  readonly since: LogTimestamp | null;
   readonly tail: number | null;
-  readonly printer: Printer;
-  readonly sourceOf: (origin: Origin) => number;
+  readonly printer: LogPrinter;
+  readonly sourceOf: (origin: LogOrigin) => number;
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 };
@@ -29,8 +29,12 @@ export function readArchive(options: ArchivedOptions): {
 
   const done = Promise.all(
     numbered.map(async ({ files, number }) => {
-      const entryOf = { out: entryTracker(), err: entryTracker(), note: (_: Uint8Array, at: Moment) => at };
-      await readArchived({
+      const entryOf = {
+        out: createEntryTracker(),
+        err: createEntryTracker(),
+        note: (_: Uint8Array, at: LogTimestamp) => at,
+      };
+      await readArchivedLines({
         ...options,
         dir: archive.dir,
         files,

@@ -1,12 +1,12 @@
 import { StackError } from '../../base/errors.ts';
 import { serviceAt, withoutHost } from '../../base/topology.ts';
 import type { Engine } from '../../engine/types.ts';
-import { isSelected, nameReplicas, type Origin, sourceName } from '../../logs/source-names.ts';
-import type { Source } from '../../logs/types.ts';
+import { isSelected, type LogOrigin, nameReplicas, sourceName } from '../../logs/source-names.ts';
+import type { LogSource } from '../../logs/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
 import type { Flags } from '../flags.ts';
 
-export type LogsOptions = {
+export type LogsCommandOptions = {
   readonly flags: Flags;
   /** Empty selects all services. */
   readonly services: readonly string[];
@@ -18,25 +18,29 @@ export type LogsOptions = {
 };
 
 /** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
-export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'flags' | 'services' | 'connect'>) {
+export async function resolveLogSelection({
+  flags,
+  services,
+  connect,
+}: Pick<LogsCommandOptions, 'flags' | 'services' | 'connect'>) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
-  const there = nameReplicas(
+  const available = nameReplicas(
     containers.map(({ details: { container } }) => ({
       container: container.name,
       service: serviceAt(container) ?? container.name,
     })),
   );
-  if (there.length === 0) {
+  if (available.length === 0) {
     const where = flags.project === undefined ? '' : ` in project "${flags.project}"`;
     throw new StackError('precondition', `there are no containers${where} to read logs of`);
   }
   let first: Engine | null = engine;
-  const wanted = checked(services, there);
+  const wanted = validateServiceNames(services, available);
   return {
     services: wanted,
     /** Container names of the selected services. */
-    containers: there.filter((origin) => isSelected(origin, wanted)).map(({ container }) => container),
+    containers: available.filter((origin) => isSelected(origin, wanted)).map(({ container }) => container),
     project: name,
     async connect() {
       const taken = first ?? (await connect());
@@ -46,25 +50,28 @@ export async function chosen({ flags, services, connect }: Pick<LogsOptions, 'fl
   };
 }
 
-export function checked(wanted: readonly string[], there: readonly Origin[]): readonly string[] | null {
-  const names = [...new Set(there.flatMap((origin) => [origin.service, sourceName(origin)]))].sort();
+export function validateServiceNames(
+  wanted: readonly string[],
+  available: readonly LogOrigin[],
+): readonly string[] | null {
+  const names = [...new Set(available.flatMap((origin) => [origin.service, sourceName(origin)]))].sort();
   // A name without `@host` selects that service on every host.
-  const meant = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
-  const unknown = wanted.find((service) => meant(service).length === 0);
+  const matchingNames = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
+  const unknown = wanted.find((service) => matchingNames(service).length === 0);
   if (unknown !== undefined) throw new StackError('usage', `no service "${unknown}"; there are ${names.join(', ')}`);
-  return wanted.length === 0 ? null : wanted.flatMap(meant);
+  return wanted.length === 0 ? null : wanted.flatMap(matchingNames);
 }
 
 /** A registry of log sources, numbered by first appearance. */
-export type Sources = {
+export type LogSourceRegistry = {
   /** Replaced by a new array on every change. */
-  readonly all: readonly Source[];
-  get(index: number): Source | null;
-  numberOf(origin: Origin): number;
+  readonly all: readonly LogSource[];
+  get(index: number): LogSource | null;
+  numberOf(origin: LogOrigin): number;
 };
 
-export function createSources(): Sources {
-  let sources: readonly Source[] = [];
+export function createLogSourceRegistry(): LogSourceRegistry {
+  let sources: readonly LogSource[] = [];
   const numbers = new Map<string, number>();
   return {
     get all() {

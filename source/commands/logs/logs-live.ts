@@ -1,29 +1,29 @@
 import type { Engine } from '../../engine/types.ts';
-import { createFollowing, type Reading } from '../../logs/follow/following.ts';
-import { isSelected, type Origin } from '../../logs/source-names.ts';
-import type { Moment } from '../../logs/types.ts';
+import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/follow/following.ts';
+import { isSelected, type LogOrigin } from '../../logs/source-names.ts';
+import type { LogTimestamp } from '../../logs/types.ts';
 import { after } from '../after.ts';
-import type { Printer } from './logs-printer.ts';
-import { createTrouble, type Trouble } from './logs-trouble.ts';
+import type { LogPrinter } from './logs-printer.ts';
+import { createLogErrorReporter, type LogErrorReporter } from './logs-trouble.ts';
 
-export type LiveOptions = {
+export type LiveLogOptions = {
   readonly connect: () => Promise<Engine>;
   readonly project: string | null;
   /** null selects all services. */
   readonly services: readonly string[] | null;
-  readonly since: Moment | null;
+  readonly since: LogTimestamp | null;
   /** The number of past lines per source; null for all. */
   readonly tail: number | null;
   readonly follow: boolean;
-  readonly printer: Printer;
+  readonly printer: LogPrinter;
   /** Returns a container's source number, which is stable for the whole run. */
-  readonly sourceOf: (origin: Origin) => number;
+  readonly sourceOf: (origin: LogOrigin) => number;
   /** Prints a one-line message about the engine. */
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 };
 
-export type Live = {
+export type LiveLogReader = {
   /** Resolves at the end of the logs, with whether all of them could be read. Never resolves while following. */
   readonly done: Promise<boolean>;
   hold(source: number, on: boolean): void;
@@ -36,14 +36,14 @@ const settledMs = 2_000;
  * all sources, especially their first line. `mostly` is the limit for a source that cannot be followed.
  */
 const quietMs = { before: 250, atFirst: 500, mostly: 3_000 } as const;
-const lookMs = 50;
-const everything: Moment = { ms: 0, ns: 0 };
+const checkIntervalMs = 50;
+const epochStart: LogTimestamp = { ms: 0, ns: 0 };
 
 /**
  * Reads all past lines up to a boundary in exact order, then follows from that boundary, so no line is read twice. With
  * `tail` it follows immediately, since only the engine knows which lines are the last.
  */
-export async function readLive(options: LiveOptions): Promise<Live> {
+export async function readLive(options: LiveLogOptions): Promise<LiveLogReader> {
   const { services, since, tail, follow, say, signal, connect } = options;
   const engine = await connect();
   const { ms: aheadMs } = await engine.skew();
@@ -54,15 +54,15 @@ export async function readLive(options: LiveOptions): Promise<Live> {
     first = null;
     return taken;
   };
-  const trouble = createTrouble(say, follow);
+  const errorReporter = createLogErrorReporter(say, follow);
   let current: Pass | null = null;
   const opened = performance.now();
-  const read = (range: Omit<Range, 'began' | 'skippedMs'>): Promise<boolean> => {
-    current = pass(
+  const read = (range: Omit<ReadRange, 'began' | 'skippedMs'>): Promise<boolean> => {
+    current = startPass(
       options,
       reconnect,
       { ...range, began: Date.now() + aheadMs, skippedMs: performance.now() - opened },
-      trouble,
+      errorReporter,
     );
     current.reading.choose(services);
     return current.done;
@@ -70,7 +70,7 @@ export async function readLive(options: LiveOptions): Promise<Live> {
   signal.addEventListener('abort', () => current?.reading.stop(), { once: true });
 
   async function run(): Promise<boolean> {
-    const from = since ?? everything;
+    const from = since ?? epochStart;
     if (tail !== null) return read({ since: from, tail, follow });
     if (!follow) return read({ since: from, follow: false });
     const boundary = { ms: now - settledMs, ns: 0 };
@@ -79,13 +79,13 @@ export async function readLive(options: LiveOptions): Promise<Live> {
     return signal.aborted ? all : read({ since: { ms: boundary.ms, ns: 1 }, follow: true });
   }
 
-  const done = Promise.race([trouble.givenUp, run()]).finally(trouble.stop);
+  const done = Promise.race([errorReporter.givenUp, run()]).finally(errorReporter.stop);
   return { done, hold: (source, on) => current?.hold(source, on) };
 }
 
-type Range = {
-  readonly since?: Moment;
-  readonly until?: Moment;
+type ReadRange = {
+  readonly since?: LogTimestamp;
+  readonly until?: LogTimestamp;
   readonly tail?: number;
   readonly follow: boolean;
   /** Start of this pass by the engine's clock, epoch ms. Newer lines are live, not backlog. */
@@ -94,14 +94,14 @@ type Range = {
   readonly skippedMs: number;
 };
 
-type Pass = Live & { readonly reading: Reading };
+type Pass = LiveLogReader & { readonly reading: HeadlessLogFollower };
 
 /** Runs one read pass and forwards the states of its sources to the printer. */
-function pass(
-  { project, services, printer, sourceOf, signal }: LiveOptions,
+function startPass(
+  { project, services, printer, sourceOf, signal }: LiveLogOptions,
   connect: () => Promise<Engine>,
-  range: Range,
-  trouble: Trouble,
+  range: ReadRange,
+  errorReporter: LogErrorReporter,
 ): Pass {
   /** Maps this pass's source indexes to the run-wide source numbers. */
   const numbers: number[] = [];
@@ -111,7 +111,7 @@ function pass(
   const [followed, heard, held] = [new Set<number>(), new Set<number>(), new Set<number>()];
   let pastAt = performance.now();
   let catchingUp: NodeJS.Timeout | undefined;
-  const reading = createFollowing({
+  const reading = createStackLogFollower({
     connect,
     project: () => project,
     sink(line) {
@@ -120,20 +120,20 @@ function pass(
       if (catchingUp === undefined) return;
       heard.add(source);
       if (line.at.ms < range.began) pastAt = performance.now();
-      else if (line.kind !== 'note') through(source);
+      else if (line.kind !== 'note') markCaughtUp(source);
     },
     bound: Number.POSITIVE_INFINITY,
     ...range,
     now: Date.now,
     after,
   });
-  const through = (source: number): void => {
+  const markCaughtUp = (source: number): void => {
     if (states.get(source) === 'through') return;
     states.set(source, 'through');
     if (range.follow) printer.caughtUp(source);
     else printer.end(source);
   };
-  const look = (): void => {
+  const syncSourceStates = (): void => {
     for (const { source, state } of reading.sources) {
       if (!isSelected(source, services)) continue;
       const number = sourceOf(source);
@@ -141,18 +141,18 @@ function pass(
       if (!states.has(number)) {
         printer.open(number);
         if (state === 'reading') states.set(number, 'read');
-      } else if (state === 'waiting' || reading.refuses(source.index)) through(number);
+      } else if (state === 'waiting' || reading.refuses(source.index)) markCaughtUp(number);
       else if (state === 'following') followed.add(number);
     }
   };
-  reading.subscribe(look);
-  trouble.watch(reading, services);
+  reading.subscribe(syncSourceStates);
+  errorReporter.watch(reading, services);
   const catchUp = (): void => {
     const silentMs = performance.now() - pastAt;
     const atFirst = Math.min(quietMs.mostly, Math.max(quietMs.atFirst, range.skippedMs));
     numbers.forEach((number) => {
-      const patience = !followed.has(number) ? quietMs.mostly : heard.has(number) ? quietMs.before : atFirst;
-      if (silentMs >= patience && !held.has(number)) through(number);
+      const quietLimitMs = !followed.has(number) ? quietMs.mostly : heard.has(number) ? quietMs.before : atFirst;
+      if (silentMs >= quietLimitMs && !held.has(number)) markCaughtUp(number);
     });
     if (silentMs < quietMs.mostly || states.size === 0) return;
     if ([...states.values()].every((state) => state === 'through')) stopCatchingUp();
@@ -162,10 +162,10 @@ function pass(
     catchingUp = undefined;
   };
   // Use setImmediate to handle pending input first, so that a busy process does not mistake a source for silent.
-  if (range.follow) catchingUp = setInterval(() => setImmediate(catchUp), lookMs);
+  if (range.follow) catchingUp = setInterval(() => setImmediate(catchUp), checkIntervalMs);
   signal.addEventListener('abort', () => over.resolve(false), { once: true });
   void reading.done.then(() => {
-    numbers.forEach(through);
+    numbers.forEach(markCaughtUp);
     over.resolve(reading.trouble === null);
   });
   const done = over.promise.finally(() => {

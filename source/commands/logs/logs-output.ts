@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 
-export type Output = {
+export type PipeOutput = {
   /** Resolves when more may be written (immediately without backpressure). Never resolves after the reader has closed. */
   write(bytes: Uint8Array): Promise<void>;
   /** Resolves when all output has been flushed. */
@@ -12,7 +12,7 @@ export type Output = {
 };
 
 /** Wraps stdout to handle a pipe that is slow or closed by its reader; a closed pipe is not an error. */
-export function openOutput(stream: NodeJS.WritableStream): Output {
+export function openPipeOutput(stream: NodeJS.WritableStream): PipeOutput {
   const ended = new AbortController();
   const failure = Promise.withResolvers<never>();
   failure.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it

@@ -1,13 +1,13 @@
-import { createMerge, type Inlet, type Merge, type Waiting } from '../../logs/merge.ts';
-import type { Level, Sink } from '../../logs/types.ts';
-import type { Output } from './logs-output.ts';
-import type { Selection } from './logs-select.ts';
-import type { Format } from './logs-text.ts';
+import { createLogMerge, type LogMerge, type LogMergeInput, type QueuedLogLine } from '../../logs/merge.ts';
+import type { LogLevel, LogSink } from '../../logs/types.ts';
+import type { PipeOutput } from './logs-output.ts';
+import type { LineSelection } from './logs-select.ts';
+import type { LogFormatter } from './logs-text.ts';
 
 /** The pipeline that carries log lines from their sources to stdout. */
-export type Printer = {
+export type LogPrinter = {
   /** Receives the lines of all sources, and opens a source on its first line if necessary. */
-  readonly sink: Sink;
+  readonly sink: LogSink;
   open(source: number): void;
   caughtUp(source: number): void;
   end(source: number): void;
@@ -17,11 +17,11 @@ export type Printer = {
 };
 
 export type PrinterOptions = {
-  readonly selection: Selection;
-  readonly format: Format;
+  readonly selection: LineSelection;
+  readonly format: LogFormatter;
   /** Returns the log level of each line, called in output order; null if levels are not needed. */
-  readonly levelOf: ((line: Waiting) => Level | null) | null;
-  readonly output: Output;
+  readonly levelOf: ((line: QueuedLogLine) => LogLevel | null) | null;
+  readonly output: PipeOutput;
   /** Pauses or resumes a source (backpressure). */
   readonly hold: (source: number, on: boolean) => void;
   /** Called on an error in the pipeline; nothing more is printed after that. */
@@ -30,29 +30,29 @@ export type PrinterOptions = {
 
 /** Reordering window: how long a line waits for earlier lines from other sources. */
 const windowMs = 250;
-const lookMs = 50;
+const flushIntervalMs = 50;
 /** The size of a batch that is filtered and printed together, and the backlog at which sources are paused. */
 const batchBytes = 256 * 1024;
-const mostBytes = 2 * 2 ** 20;
+const maxPendingBytes = 2 * 2 ** 20;
 
 /** Merges, filters and prints log lines, and pauses the sources while the output cannot keep up. */
-export function createPrinter({ selection, format, levelOf, output, hold, failed }: PrinterOptions): Printer {
-  const inlets = new Map<number, Inlet>();
-  const merge: Merge = createMerge({ out, windowMs, clock: () => performance.now() });
-  let batch: Waiting[] = [];
+export function createLogPrinter({ selection, format, levelOf, output, hold, failed }: PrinterOptions): LogPrinter {
+  const inlets = new Map<number, LogMergeInput>();
+  const merge: LogMerge = createLogMerge({ out, windowMs, clock: () => performance.now() });
+  let batch: QueuedLogLine[] = [];
   let size = 0;
   /** Bytes that have been batched but not printed yet. */
-  let behind = 0;
+  let pendingBytes = 0;
   let printed: Promise<void> = Promise.resolve();
   let scheduled = false;
   let timer: NodeJS.Timeout | null = null;
 
-  function out(line: Waiting): boolean {
+  function out(line: QueuedLogLine): boolean {
     if (levelOf !== null) line.level = levelOf(line);
     batch.push(line);
     size += line.end - line.start + lineBytes;
     if (size >= batchBytes) print();
-    return behind + size < mostBytes;
+    return pendingBytes + size < maxPendingBytes;
   }
 
   function print(): void {
@@ -61,13 +61,13 @@ export function createPrinter({ selection, format, levelOf, output, hold, failed
     const selected = selection.select(batch);
     batch = [];
     size = 0;
-    behind += bytes;
+    pendingBytes += bytes;
     const before = printed;
     printed = (async () => {
       const lines = await selected;
       await before;
       if (lines.length > 0) await output.write(format(lines));
-      behind -= bytes;
+      pendingBytes -= bytes;
       if (merge.size > 0) schedule();
     })();
     printed.catch(failed);
@@ -82,9 +82,9 @@ export function createPrinter({ selection, format, levelOf, output, hold, failed
 
   function flow(): void {
     scheduled = false;
-    if (behind < mostBytes) merge.flow();
+    if (pendingBytes < maxPendingBytes) merge.flow();
     print();
-    if (merge.size > 0) timer ??= setTimeout(later, lookMs);
+    if (merge.size > 0) timer ??= setTimeout(later, flushIntervalMs);
   }
 
   function later(): void {
@@ -92,7 +92,7 @@ export function createPrinter({ selection, format, levelOf, output, hold, failed
     flow();
   }
 
-  function open(source: number): Inlet {
+  function open(source: number): LogMergeInput {
     const known = inlets.get(source);
     if (known !== undefined) return known;
     const inlet = merge.open(source, (on) => hold(source, on));
@@ -116,8 +116,8 @@ export function createPrinter({ selection, format, levelOf, output, hold, failed
       schedule();
     },
     async finish() {
-      while (merge.size > 0 || batch.length > 0 || behind > 0) {
-        if (behind < mostBytes) merge.flush();
+      while (merge.size > 0 || batch.length > 0 || pendingBytes > 0) {
+        if (pendingBytes < maxPendingBytes) merge.flush();
         print();
         await printed;
       }

@@ -1,5 +1,5 @@
-import { createLogs } from '../../logs/logs.ts';
-import type { Logs } from '../../logs/types.ts';
+import { createLogPipeline } from '../../logs/logs.ts';
+import type { LogPipeline } from '../../logs/types.ts';
 import { after } from '../after.ts';
 import type { Flags } from '../flags.ts';
 
@@ -8,8 +8,8 @@ export function screenLogs(
   { host, logLines, logBytes }: Flags,
   env: NodeJS.ProcessEnv,
   project: () => string | null,
-): Logs {
-  return createLogs({
+): LogPipeline {
+  return createLogPipeline({
     connect: async () => (await import('../../engine/connect.ts')).connectEngine({ host: host ?? null, env }),
     project,
     bounds: { lines: logLines, bytes: logBytes },

@@ -1,15 +1,15 @@
-import { levelOf } from '../../logs/levels.ts';
-import type { Waiting } from '../../logs/merge.ts';
-import { type Level, type LineKind, levels } from '../../logs/types.ts';
+import { parseLogLevel } from '../../logs/levels.ts';
+import type { QueuedLogLine } from '../../logs/merge.ts';
+import { type LineKind, type LogLevel, logLevels } from '../../logs/types.ts';
 
-export type Selection = {
+export type LineSelection = {
   /** Filters a batch of ordered lines. Concurrent calls resolve in call order. */
-  select(lines: readonly Waiting[]): Promise<readonly Waiting[]>;
+  select(lines: readonly QueuedLogLine[]): Promise<readonly QueuedLogLine[]>;
 };
 
 export type SelectOptions = {
   /** The minimum log level; null for all. */
-  readonly level: Level | null;
+  readonly level: LogLevel | null;
   /** Returns for each text whether it matches; null matches everything. */
   readonly test: ((texts: readonly string[]) => Promise<readonly boolean[]>) | null;
   /** The number of lines from the same source to include before and after each match. */
@@ -20,22 +20,26 @@ export type SelectOptions = {
  * Filters lines by `--level`, `--grep` and `--context`. Leading context is printed right before its match, even if that
  * breaks time order across sources: waiting for a possible match would delay every service.
  */
-export function createSelection({ level, test, context }: SelectOptions): Selection {
-  const least = level === null ? 0 : levels.indexOf(level);
+export function createLogFilter({ level, test, context }: SelectOptions): LineSelection {
+  const minLevel = level === null ? 0 : logLevels.indexOf(level);
   const around = contextOf(context);
   let last: Promise<unknown> = Promise.resolve();
 
-  async function match(lines: readonly Waiting[], verdicts: Promise<readonly boolean[]>): Promise<readonly Waiting[]> {
-    const matched = await verdicts;
+  async function match(
+    lines: readonly QueuedLogLine[],
+    matches: Promise<readonly boolean[]>,
+  ): Promise<readonly QueuedLogLine[]> {
+    const matched = await matches;
     return context === 0 ? lines.filter((_, index) => matched[index]) : around(lines, matched);
   }
 
   return {
     async select(lines) {
-      const bad = level === null ? lines : lines.filter((line) => levels.indexOf(line.level ?? 'info') >= least);
-      if (test === null) return bad;
-      const verdicts = test(bad.map(textOf));
-      const answer = last.then(() => match(bad, verdicts));
+      const atLevel =
+        level === null ? lines : lines.filter((line) => logLevels.indexOf(line.level ?? 'info') >= minLevel);
+      if (test === null) return atLevel;
+      const matches = test(atLevel.map(textOf));
+      const answer = last.then(() => match(atLevel, matches));
       last = answer.catch(() => {});
       return answer;
     },
@@ -43,13 +47,15 @@ export function createSelection({ level, test, context }: SelectOptions): Select
 }
 
 /** Decodes a line's text as UTF-8. */
-export const textOf = ({ chunk, start, end }: Waiting): string => chunk.toString('utf8', start, end);
+export const textOf = ({ chunk, start, end }: QueuedLogLine): string => chunk.toString('utf8', start, end);
 
-function contextOf(context: number): (lines: readonly Waiting[], matched: readonly boolean[]) => readonly Waiting[] {
-  const sources = new Map<number, { before: Waiting[]; after: number }>();
+function contextOf(
+  context: number,
+): (lines: readonly QueuedLogLine[], matched: readonly boolean[]) => readonly QueuedLogLine[] {
+  const sources = new Map<number, { before: QueuedLogLine[]; after: number }>();
 
   return (lines, matched) => {
-    const wanted: Waiting[] = [];
+    const wanted: QueuedLogLine[] = [];
     lines.forEach((line, index) => {
       const state = sources.get(line.source) ?? { before: [], after: 0 };
       sources.set(line.source, state);
@@ -70,18 +76,18 @@ function contextOf(context: number): (lines: readonly Waiting[], matched: readon
 }
 
 /** Returns a stateful level detector for ordered lines. A continuation line inherits its entry's level. */
-export function levelsInPassing(): (line: Waiting) => Level | null {
-  const heads = new Map<string, Level | null>();
+export function createLevelTracker(): (line: QueuedLogLine) => LogLevel | null {
+  const heads = new Map<string, LogLevel | null>();
   return (line) => {
     const stream = `${line.source}${line.kind satisfies LineKind}`;
     if (line.entry !== line.at && heads.has(stream)) return heads.get(stream) ?? null;
     const level =
       line.kind === 'note'
         ? null
-        : levelOf(line.chunk.toString('latin1', line.start, Math.min(line.end, line.start + looked)));
+        : parseLogLevel(line.chunk.toString('latin1', line.start, Math.min(line.end, line.start + levelScanBytes)));
     heads.set(stream, level);
     return level;
   };
 }
 /** How far into a line a level can appear (see levels.ts). */
-const looked = 4_096;
+const levelScanBytes = 4_096;

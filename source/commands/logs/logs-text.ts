@@ -1,21 +1,21 @@
 import { width } from '../../base/format.ts';
-import { stripped } from '../../logs/ansi.ts';
+import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { stampText } from '../../logs/archive/archive-format.ts';
-import { harmlessPieces } from '../../logs/harmless.ts';
-import { jsonLine } from '../../logs/json-line.ts';
-import type { Waiting } from '../../logs/merge.ts';
+import { toSanitizedPieces } from '../../logs/harmless.ts';
+import { toJsonLogLine } from '../../logs/json-line.ts';
+import type { QueuedLogLine } from '../../logs/merge.ts';
 import { sourceName } from '../../logs/source-names.ts';
-import type { Level } from '../../logs/types.ts';
-import { understand } from '../../logs/understand.ts';
+import type { LogLevel } from '../../logs/types.ts';
+import { parseLogLine } from '../../logs/understand.ts';
 import { hueOf, serviceHues } from '../../text/service-hues.ts';
-import type { Sources } from './logs-choice.ts';
+import type { LogSourceRegistry } from './logs-choice.ts';
 import { textOf } from './logs-select.ts';
 
 /** Formats lines for output. The caller owns the returned buffer. */
-export type Format = (lines: readonly Waiting[]) => Buffer;
+export type LogFormatter = (lines: readonly QueuedLogLine[]) => Buffer;
 
 export type TextFormatOptions = {
-  readonly sources: Sources;
+  readonly sources: LogSourceRegistry;
   /** Whether to add colours; on a terminal, the lines' own colours are also kept. */
   readonly color: boolean;
   /** Whether output goes to a terminal. If so, control sequences are neutralised; otherwise bytes pass unchanged. */
@@ -26,22 +26,26 @@ export type TextFormatOptions = {
 };
 
 /** Formats lines as `service | text`, with names padded to the longest one. */
-export function textFormat(options: TextFormatOptions): Format {
+export function textFormat(options: TextFormatOptions): LogFormatter {
   const { sources, color, terminal, strip, timestamps } = options;
   const names = namesOf(sources, color);
   const asBytes = !terminal && !strip && !color;
 
-  function painted(line: Waiting): string {
+  function painted(line: QueuedLogLine): string {
     const level = color ? line.level : null;
-    const mark = paint('|', markOf(level), color);
+    const mark = paint('|', separatorStyleOf(level), color);
     const stamp = timestamps ? `${paint(stampText(line.at), '2', color)} ` : '';
     const text = line.kind === 'note' ? `-- ${textOf(line)}` : textOf(line);
-    const said = terminal ? pieces(text, line.kind === 'note' ? '2' : wordsOf(level)) : strip ? stripped(text) : text;
-    return `${names(line.source)} ${mark} ${stamp}${said}${cutNote(line.cut)}\n`;
+    const body = terminal
+      ? pieces(text, line.kind === 'note' ? '2' : textStyleOf(level))
+      : strip
+        ? stripEscapeSequences(text)
+        : text;
+    return `${names(line.source)} ${mark} ${stamp}${body}${cutNote(line.cut)}\n`;
   }
 
   function pieces(text: string, style: string): string {
-    return harmlessPieces(text, color, text.length)
+    return toSanitizedPieces(text, color, text.length)
       .map((piece) => paint(piece.text, piece.sgr === '' ? style : piece.sgr, color))
       .join('');
   }
@@ -76,24 +80,24 @@ const fixedBytes = 100;
 const cutNote = (cut: number): string => (cut === 0 ? '' : ` … ${cut} bytes left out`);
 
 /** JSON Lines format, as in files saved from the UI, plus each line's parsed message and fields. */
-export function jsonFormat(sources: Sources): Format {
+export function jsonFormat(sources: LogSourceRegistry): LogFormatter {
   return (lines) =>
     Buffer.from(
       lines
         .map((line) => {
           const text = textOf(line);
-          const { message, fields } = understand(text);
+          const { message, fields } = parseLogLine(text);
           const { at, kind, cut } = line;
-          const object = jsonLine({ at, kind, cut, text, level: line.level }, sources.get(line.source));
+          const object = toJsonLogLine({ at, kind, cut, text, level: line.level }, sources.get(line.source));
           return `${JSON.stringify({ ...object, message, fields: Object.fromEntries(fields) })}\n`;
         })
         .join(''),
     );
 }
 
-function namesOf(sources: Sources, color: boolean): (source: number) => string {
+function namesOf(sources: LogSourceRegistry, color: boolean): (source: number) => string {
   const names = new Map<number, string>();
-  let measured: Sources['all'] | null = null;
+  let measured: LogSourceRegistry['all'] | null = null;
   let columns = 0;
   return (source) => {
     if (sources.all !== measured) {
@@ -112,13 +116,13 @@ function namesOf(sources: Sources, color: boolean): (source: number) => string {
   };
 }
 
-function markOf(level: Level | null): string {
+function separatorStyleOf(level: LogLevel | null): string {
   if (level === 'error' || level === 'fatal') return '1;31';
   return level === 'warning' ? '1;33' : '2';
 }
 
 /** Returns the SGR code for a line's text. Warnings are bold, because yellow is unreadable on white. */
-function wordsOf(level: Level | null): string {
+function textStyleOf(level: LogLevel | null): string {
   if (level === 'error' || level === 'fatal') return '31';
   if (level === 'warning') return '1';
   return level === 'debug' ? '2' : '';

@@ -1,13 +1,19 @@
 import { StackError } from '../../base/errors.ts';
 import { openArchive } from '../../logs/archive/archive-read.ts';
-import { createMatcher } from '../../logs/finder/finder-matcher.ts';
+import { createRegexMatcher } from '../../logs/finder/finder-matcher.ts';
 import { nameReplicas } from '../../logs/source-names.ts';
 import { readArchive } from './logs-archived.ts';
-import { checked, chosen, createSources, type LogsOptions, whenAborted } from './logs-choice.ts';
+import {
+  createLogSourceRegistry,
+  type LogsCommandOptions,
+  resolveLogSelection,
+  validateServiceNames,
+  whenAborted,
+} from './logs-choice.ts';
 import { readLive } from './logs-live.ts';
-import { openOutput } from './logs-output.ts';
-import { createPrinter } from './logs-printer.ts';
-import { createSelection, levelsInPassing } from './logs-select.ts';
+import { openPipeOutput } from './logs-output.ts';
+import { createLogPrinter } from './logs-printer.ts';
+import { createLevelTracker, createLogFilter } from './logs-select.ts';
 import { jsonFormat, textFormat } from './logs-text.ts';
 import { parseSince } from './logs-words.ts';
 
@@ -15,17 +21,17 @@ import { parseSince } from './logs-words.ts';
  * `paws-top logs`: prints service logs from the engine or an archive, sorted by time. Exits 0 at the end or when the
  * reader closes the pipe, 130 when interrupted, and 1 if a log could not be read or `--grep` takes too long on a line.
  */
-export async function logs(options: LogsOptions): Promise<number> {
+export async function logs(options: LogsCommandOptions): Promise<number> {
   const { flags, stdout, color, say, interrupted } = options;
-  const output = openOutput(stdout);
+  const output = openPipeOutput(stdout);
   const failure = Promise.withResolvers<never>();
   const ended = AbortSignal.any([interrupted, output.closed]);
-  const sources = createSources();
-  const matcher = flags.grep === undefined ? null : createMatcher(flags.grep);
+  const sources = createLogSourceRegistry();
+  const matcher = flags.grep === undefined ? null : createRegexMatcher(flags.grep);
   const terminal = stdout.isTTY === true;
   let hold: (source: number, on: boolean) => void = () => {};
-  const printer = createPrinter({
-    selection: createSelection({
+  const printer = createLogPrinter({
+    selection: createLogFilter({
       level: flags.level ?? null,
       test: matcher?.test ?? null,
       context: flags.context,
@@ -39,7 +45,7 @@ export async function logs(options: LogsOptions): Promise<number> {
           strip: !flags.color,
           timestamps: flags.timestamps,
         }),
-    levelOf: flags.level !== undefined || flags.json || color ? levelsInPassing() : null,
+    levelOf: flags.level !== undefined || flags.json || color ? createLevelTracker() : null,
     output,
     hold: (source, on) => hold(source, on),
     failed: failure.reject,
@@ -64,7 +70,7 @@ export async function logs(options: LogsOptions): Promise<number> {
   async function read(): Promise<void> {
     const reading =
       flags.from === undefined
-        ? await readLive({ ...common, ...(await chosen(options)), follow: flags.follow ?? true })
+        ? await readLive({ ...common, ...(await resolveLogSelection(options)), follow: flags.follow ?? true })
         : await fromArchive(flags.from);
     hold = reading.hold;
     const all = await reading.done;
@@ -78,7 +84,7 @@ export async function logs(options: LogsOptions): Promise<number> {
     const { foreign } = archive;
     if (foreign.length > 0) say(`left out, not of an archive: ${listed(foreign)}`);
     if (archive.sources.length === 0) throw new StackError('precondition', `no logs are archived in ${dir}`);
-    const services = checked(options.services, nameReplicas(archive.sources));
+    const services = validateServiceNames(options.services, nameReplicas(archive.sources));
     return readArchive({ ...common, archive, services });
   }
 }

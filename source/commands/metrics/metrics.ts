@@ -1,42 +1,42 @@
 import { StackError } from '../../base/errors.ts';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { holdYoungGeneration } from '../../base/young-generation.ts';
-import { createCounters } from '../../metrics/counters.ts';
+import { createMetricCounters } from '../../metrics/counters.ts';
 import { gaugesOf } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
-import { isSettled } from '../../monitor/settled.ts';
+import { isFirstPollComplete } from '../../monitor/settled.ts';
 import type { Level } from '../../stack/report.ts';
-import type { CommandMeans } from '../command-means.ts';
+import type { CommandDependencies } from '../command-means.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { watchDrillReports } from '../recording/recording-drills.ts';
-import { notifyAll, receiversOf } from './notifying.ts';
-import { asWatcher } from './watcher.ts';
+import { loadReceivers, notifyAll } from './notifying.ts';
+import { becomeWatcher } from './watcher.ts';
 
 /**
  * `paws-top metrics`: monitors without a UI until interrupted, serves Prometheus metrics and sends alerts. An
  * unreachable engine is reported like any other problem. Exits 0. @throws StackError `usage`, `precondition`
  */
-export async function metrics({ flags, env, stderr, ended }: CommandMeans): Promise<number> {
-  const receivers = await receiversOf({ flags, env });
+export async function metrics({ flags, env, stderr, ended }: CommandDependencies): Promise<number> {
+  const receivers = await loadReceivers({ flags, env });
   if (flags.listen === 'none' && receivers.length === 0) {
     throw new StackError('usage', 'with --listen none and without --notify there is nothing to do');
   }
-  const say = (text: string): void => void stderr.write(`${new Date().toISOString()} ${plain(text)}\n`);
+  const say = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
   const monitor = openMonitor({ flags, env, whole: true, keepsFigures: false });
   const { store } = monitor;
-  const counters = createCounters();
+  const counters = createMetricCounters();
   const read = () => {
     const view = store.get();
-    return isSettled(view) ? [...gaugesOf(view), ...counters.families()] : null;
+    return isFirstPollComplete(view) ? [...gaugesOf(view), ...counters.families()] : null;
   };
   const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, read);
   if (server !== null) say(`metrics at ${server.url}`);
-  const signal = flags.observe ? AbortSignal.any([ended(), await asWatcher(store, env, flags.project)]) : ended();
+  const signal = flags.observe ? AbortSignal.any([ended(), await becomeWatcher(store, env, flags.project)]) : ended();
   let level: Level | null = null;
   store.subscribe(() => {
     const view = store.get();
-    if (!isSettled(view)) return;
+    if (!isFirstPollComplete(view)) return;
     counters.see(view, performance.now());
     const { stack, verdict } = view.report;
     if (verdict.level !== level) say([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));

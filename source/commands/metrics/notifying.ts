@@ -1,27 +1,27 @@
 import { notify } from '../../alerts/notifier.ts';
 import type { OutboxOptions } from '../../alerts/outbox.ts';
-import { type Receiver, receiverOf } from '../../alerts/receivers.ts';
+import { loadReceiver, type Receiver } from '../../alerts/receivers.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
-import type { Monitor, Store } from '../../monitor/types.ts';
+import type { Monitor, MonitorStore } from '../../monitor/types.ts';
 import { receiverKinds } from '../flag-table.ts';
 import type { Flags } from '../flags.ts';
 
-type Given = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
+type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
 
 /** Loads the receivers selected with `--notify`. @throws StackError `usage` */
-export function receiversOf(given: Given): Promise<readonly Receiver[]> {
+export function loadReceivers(context: NotifyContext): Promise<readonly Receiver[]> {
   let file: Promise<ProjectFile | null> | undefined;
   const fromFile = async (kind: string): Promise<unknown> => {
-    file ??= projectFile(given);
+    file ??= projectFile(context);
     return (await file)?.notify?.(kind);
   };
-  const kinds = receiverKinds.filter((kind) => given.flags.notify.includes(kind));
-  return Promise.all(kinds.map((kind) => receiverOf(kind, given.env, fromFile)));
+  const kinds = receiverKinds.filter((kind) => context.flags.notify.includes(kind));
+  return Promise.all(kinds.map((kind) => loadReceiver(kind, context.env, fromFile)));
 }
 
-async function projectFile({ flags, env }: Given): Promise<ProjectFile | null> {
-  const [{ connectEngine }, { survey }, { saidOf }] = await Promise.all([
+async function projectFile({ flags, env }: NotifyContext): Promise<ProjectFile | null> {
+  const [{ connectEngine }, { survey }, { loadProjectConfig }] = await Promise.all([
     import('../../engine/connect.ts'),
     import('../../systems/find/survey.ts'),
     import('../../systems/find/said.ts'),
@@ -31,7 +31,7 @@ async function projectFile({ flags, env }: Given): Promise<ProjectFile | null> {
     if (engine.listed !== undefined) return engine.listed;
     const all = await engine.list();
     const stack = flags.project ?? (await survey(engine, all, { project: null })).topology.stack;
-    return await saidOf(
+    return await loadProjectConfig(
       all.filter(({ container }) => container.project === stack),
       all,
     );
@@ -43,7 +43,11 @@ async function projectFile({ flags, env }: Given): Promise<ProjectFile | null> {
 /** Runs a notifier for each receiver, concurrently, until aborted. */
 export async function notifyAll(
   receivers: readonly Receiver[],
-  { flags, say, ...rest }: Given & Pick<OutboxOptions, 'say'> & { readonly store: Store; readonly signal: AbortSignal },
+  {
+    flags,
+    say,
+    ...rest
+  }: NotifyContext & Pick<OutboxOptions, 'say'> & { readonly store: MonitorStore; readonly signal: AbortSignal },
 ): Promise<void> {
   const { project = null, cluster = null } = flags;
   const each = receivers.map((receiver) =>
@@ -53,12 +57,12 @@ export async function notifyAll(
 }
 
 /** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops it. */
-export async function notifyBeside(monitor: Monitor, given: Given): Promise<() => Promise<void>> {
-  const receivers = await receiversOf(given);
+export async function startBackgroundNotifiers(monitor: Monitor, context: NotifyContext): Promise<() => Promise<void>> {
+  const receivers = await loadReceivers(context);
   const closing = new AbortController();
   const say: OutboxOptions['say'] = (text, level) =>
     monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level, text });
-  const done = notifyAll(receivers, { ...given, store: monitor.store, signal: closing.signal, say }).catch(
+  const done = notifyAll(receivers, { ...context, store: monitor.store, signal: closing.signal, say }).catch(
     (error: unknown) => {
       if (!(error instanceof StackError)) throw error;
       say(`nobody is notified: ${error.message}`, 'warning');

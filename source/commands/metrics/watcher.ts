@@ -4,23 +4,23 @@ import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { holderOf, tryLock } from '../../drills/journal/lock.ts';
+import { lockHolderOf, tryLock } from '../../drills/journal/lock.ts';
 import { isAlive } from '../../drills/journal/owner.ts';
-import { keepingIn, stackDir, stateDir } from '../../engine/state-dir.ts';
-import type { Store } from '../../monitor/types.ts';
+import { stackDir, stateDir, withStateDir } from '../../engine/state-dir.ts';
+import type { MonitorStore } from '../../monitor/types.ts';
 
 /** Must match compose/observe/prometheus.yml. */
 const port = 9465;
 /** How long Prometheus may be absent before the watcher exits; long enough for it to be recreated. */
 const orphanedMs = 60_000;
-const deadlineMs = { start: 30_000, stop: 5_000 };
-const lookMs = 50;
+const timeoutMs = { start: 30_000, stop: 5_000 };
+const pollIntervalMs = 50;
 
 const lockOf = (env: NodeJS.ProcessEnv, project: string): string => join(stackDir(env, project), 'watcher');
 
 /** Takes the watcher lock. The returned signal aborts if the observe containers disappear. @throws StackError */
-export async function asWatcher(
-  store: Store,
+export async function becomeWatcher(
+  store: MonitorStore,
   env: NodeJS.ProcessEnv,
   project: string | undefined,
 ): Promise<AbortSignal> {
@@ -48,9 +48,9 @@ export async function startWatcher(options: {
   await stopHolder(join(stateDir(env, project), 'watcher'));
   const folder = stackDir(env, project);
   const path = join(folder, 'watcher.log');
-  const log = await keepingIn(folder, () => open(path, 'w', 0o600));
-  const words = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
-  const child = spawn(process.execPath, [process.argv[1] ?? '', ...words, '--host', host], {
+  const log = await withStateDir(folder, () => open(path, 'w', 0o600));
+  const args = ['metrics', '--observe', '--no-heal', '--project', project, '--listen', `${address}:${port}`];
+  const child = spawn(process.execPath, [process.argv[1] ?? '', ...args, '--host', host], {
     env,
     detached: true,
     stdio: ['ignore', log.fd, log.fd],
@@ -58,11 +58,11 @@ export async function startWatcher(options: {
   child.unref();
   await log.close();
   for (
-    const end = performance.now() + deadlineMs.start;
+    const end = performance.now() + timeoutMs.start;
     child.exitCode === null && performance.now() < end;
-    await sleep(lookMs)
+    await sleep(pollIntervalMs)
   ) {
-    const holder = await holderOf(lockOf(env, project));
+    const holder = await lockHolderOf(lockOf(env, project));
     if (holder !== null) return holder.pid;
   }
   child.kill();
@@ -72,10 +72,10 @@ export async function startWatcher(options: {
 export const stopWatcher = (env: NodeJS.ProcessEnv, project: string): Promise<void> => stopHolder(lockOf(env, project));
 
 async function stopHolder(lock: string): Promise<void> {
-  const holder = await holderOf(lock);
+  const holder = await lockHolderOf(lock);
   if (holder === null) return;
   process.kill(holder.pid, 'SIGTERM');
-  for (const end = performance.now() + deadlineMs.stop; await isAlive(holder); await sleep(lookMs)) {
+  for (const end = performance.now() + timeoutMs.stop; await isAlive(holder); await sleep(pollIntervalMs)) {
     if (performance.now() > end) return void process.kill(holder.pid, 'SIGKILL');
   }
 }

@@ -2,12 +2,12 @@ import { StackError } from '../../base/errors.ts';
 import { bytes, clip } from '../../base/format.ts';
 import { holdYoungGeneration } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
-import type { CommandMeans } from '../command-means.ts';
+import type { CommandDependencies } from '../command-means.ts';
 import { checkNewRecording } from '../recording-path.ts';
-import { seconds } from '../stack/progress.ts';
+import { formatElapsed } from '../stack/progress.ts';
 import { watchDrillReports } from './recording-drills.ts';
 
-const tellEveryMs = 1_000;
+const progressIntervalMs = 1_000;
 
 /**
  * `paws-top record FILE`: records the stack's state to a new file until interrupted, even while the engine is
@@ -21,7 +21,7 @@ export async function record({
   openMonitor,
   stderr,
   ended,
-}: CommandMeans): Promise<number> {
+}: CommandDependencies): Promise<number> {
   const [path] = words;
   if (path === undefined || path === '')
     throw new StackError('usage', 'record takes a FILE to write, which is not there yet');
@@ -29,7 +29,7 @@ export async function record({
   const interrupted = ended();
   const monitor = await openMonitor(true);
   const { store } = monitor;
-  const over = Promise.withResolvers<void>();
+  const finished = Promise.withResolvers<void>();
   const failures: StackError[] = [];
   const recorder = startRecorder({
     path,
@@ -39,33 +39,33 @@ export async function record({
     drillReports: watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? ''),
     onEnd(error) {
       failures.push(error);
-      over.resolve();
+      finished.resolve();
     },
   });
-  interrupted.addEventListener('abort', () => over.resolve(), { once: true });
-  if (interrupted.aborted) over.resolve();
+  interrupted.addEventListener('abort', () => finished.resolve(), { once: true });
+  if (interrupted.aborted) finished.resolve();
   holdYoungGeneration(); // long-running process, like the TUI
   monitor.start();
 
-  const place = stderr.isTTY === true && env.TERM !== 'dumb';
-  let told: string | null = null;
-  const tell = (): void => {
+  const isInPlace = stderr.isTTY === true && env.TERM !== 'dumb';
+  let printedLevel: string | null = null;
+  const printProgress = (): void => {
     const level = store.get()?.report.verdict.level ?? 'unknown';
-    const text = `${seconds(Date.now() - recorder.since)} in ${path}, ${bytes(recorder.bytes)}: ${level}`;
-    if (place) stderr.write(`\r\x1b[K${clip(`recording ${text}; Ctrl+C ends it`, (stderr.columns || 80) - 1)}`);
-    else if (told === null) stderr.write(`recording into ${path}; Ctrl+C ends it\n`);
-    else if (told !== level) stderr.write(`${text}\n`);
-    told = level;
+    const text = `${formatElapsed(Date.now() - recorder.since)} in ${path}, ${bytes(recorder.bytes)}: ${level}`;
+    if (isInPlace) stderr.write(`\r\x1b[K${clip(`recording ${text}; Ctrl+C ends it`, (stderr.columns || 80) - 1)}`);
+    else if (printedLevel === null) stderr.write(`recording into ${path}; Ctrl+C ends it\n`);
+    else if (printedLevel !== level) stderr.write(`${text}\n`);
+    printedLevel = level;
   };
-  tell();
-  const timer = setInterval(tell, tellEveryMs);
-  await over.promise;
+  printProgress();
+  const timer = setInterval(printProgress, progressIntervalMs);
+  await finished.promise;
   clearInterval(timer);
   await Promise.all([recorder.stop(), monitor.stop()]);
-  if (place) stderr.write('\r\x1b[K');
+  if (isInPlace) stderr.write('\r\x1b[K');
   // The final flush may have failed too.
   const [failure] = failures;
   if (failure !== undefined) throw failure;
-  stderr.write(`recorded ${seconds(Date.now() - recorder.since)} into ${path}: ${bytes(recorder.bytes)}\n`);
+  stderr.write(`recorded ${formatElapsed(Date.now() - recorder.since)} into ${path}: ${bytes(recorder.bytes)}\n`);
   return 0;
 }

@@ -1,24 +1,24 @@
 import { StackError } from '../../base/errors.ts';
-import { parseMoment } from '../../logs/time-words.ts';
+import { parseTimeInput } from '../../logs/time-words.ts';
 
 /** A time up to this long before the first snapshot still selects it, because typed times have no milliseconds. */
-const roundedMs = 1_000;
+const startToleranceMs = 1_000;
 
 /**
  * Parses `--at` into epoch ms: `+90s` (after the recording's start), `21:04:11`, an ISO time, or `5m` (before its end).
  * @throws StackError `usage` if the format is invalid or the time is outside the recording
  */
 export function parseAt(typed: string, range: { readonly from: number; readonly to: number }): number {
-  const ahead = /^\+((?:\d+[dhms])+)$/.exec(typed.trim())?.[1];
-  const moment = parseMoment(ahead ?? typed, range.to);
+  const offset = /^\+((?:\d+[dhms])+)$/.exec(typed.trim())?.[1];
+  const moment = parseTimeInput(offset ?? typed, range.to);
   if (moment === null) {
     throw new StackError(
       'usage',
       `--at takes +90s (after the beginning), 21:04:11, an ISO time or 5m (before the end), not "${typed}"`,
     );
   }
-  const at = ahead === undefined ? moment.ms : range.from + (range.to - moment.ms);
-  if (at >= range.from - roundedMs && at <= range.to) return Math.max(at, range.from);
+  const at = offset === undefined ? moment.ms : range.from + (range.to - moment.ms);
+  if (at >= range.from - startToleranceMs && at <= range.to) return Math.max(at, range.from);
   const [from, to] = [range.from, range.to].map((end) => new Date(end).toLocaleString('sv'));
   throw new StackError('usage', `--at ${typed} is not in this recording, which goes from ${from} to ${to}`);
 }

@@ -1,8 +1,8 @@
-import { isReport } from '../../drills/report/history.ts';
+import { isDrillReport } from '../../drills/report/history.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import type { CommandMeans } from '../command-means.ts';
-import { tellResults } from '../drill/drill-results.ts';
+import type { CommandDependencies } from '../command-means.ts';
+import { printDrillResults } from '../drill/drill-results.ts';
 import { historyText } from '../drill/drill-runs-text.ts';
 import { recordingPath } from '../recording-path.ts';
 
@@ -13,26 +13,29 @@ const exit = { done: 0, notRun: 2 } as const;
  * and exit code. `--history` uses the `drill --history` format. With no reports, exits 2 (0 with `--history`).
  * @throws StackError `usage`, or `precondition` if the file cannot be read
  */
-export async function drillsFrom(path: string, { flags, words, stdout, stderr }: CommandMeans): Promise<number> {
+export async function printRecordedDrills(
+  path: string,
+  { flags, words, stdout, stderr }: CommandDependencies,
+): Promise<number> {
   const [drill] = words;
   const recording = openRecording(recordingPath(path));
   recording.close();
   for (const note of recording.notes) stderr.write(`paws-top: ${note}\n`);
-  const runs = recording.drills.filter(isReport).filter((report) => drill === undefined || report.drill === drill);
+  const runs = recording.drills.filter(isDrillReport).filter((report) => drill === undefined || report.drill === drill);
   if (runs.length === 0) {
     stderr.write(`paws-top: no ${drill ?? 'drill'} ended while this was recorded\n`);
     return flags.history ? exit.done : exit.notRun;
   }
   if (!flags.history) {
     const name = drill ?? runs[0]?.drill ?? '';
-    return tellResults({ name, runs, broken: [], runnable: true, stopped: false }, flags, stdout);
+    return printDrillResults({ name, runs, broken: [], runnable: true, stopped: false }, flags, stdout);
   }
-  const texts = [...byDrill(runs)].map(([id, reports]) => historyText(id, { reports, notes: [] }, stdout));
+  const texts = [...groupByDrill(runs)].map(([id, reports]) => historyText(id, { reports, notes: [] }, stdout));
   await stdout.write(`${texts.join('\n\n')}\n`);
   return exit.done;
 }
 
-function byDrill(runs: readonly DrillReport[]): ReadonlyMap<string, readonly DrillReport[]> {
+function groupByDrill(runs: readonly DrillReport[]): ReadonlyMap<string, readonly DrillReport[]> {
   return Map.groupBy(
     runs.toSorted((a, b) => a.startedAt.localeCompare(b.startedAt)),
     ({ drill }) => drill,

@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { isGap } from '../../monitor/moments.ts';
+import { isSnapshotGap } from '../../monitor/moments.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { report as assess } from '../../stack/assess.ts';
 import type { Flags } from '../flags.ts';
@@ -11,7 +11,7 @@ import { parseAt } from './recording-at.ts';
  * `status --from FILE [--at T]`: prints the recorded status at time T (default: the end), with the same output and exit
  * code as for a live stack. @throws StackError `usage`, or `precondition` if the recording has nothing to show
  */
-export async function statusFrom(
+export async function printRecordedStatus(
   path: string,
   flags: Pick<Flags, 'at' | 'wait'>,
   options: ReportOptions & { readonly say: (line: string) => void },
@@ -24,14 +24,14 @@ export async function statusFrom(
     const at = range === null ? 0 : flags.at === undefined ? range.to : parseAt(flags.at, range);
     const snapshot = past.snapshotAt(at);
     if (snapshot === null) throw new StackError('precondition', `${path} shows nothing`);
-    if (isGap(snapshot, at)) options.say(nothingBetween(snapshot.at, past.beside(at, 1)));
+    if (isSnapshotGap(snapshot, at)) options.say(formatGapNotice(snapshot.at, past.beside(at, 1)));
     return await printReport(assess(snapshot), options);
   } finally {
     close();
   }
 }
 
-function nothingBetween(from: number, to: number | null): string {
+function formatGapNotice(from: number, to: number | null): string {
   const [before, after] = [from, to ?? from].map((at) => new Date(at).toLocaleString('sv'));
   return `nothing was recorded from ${before} to ${after}: this is how it was before`;
 }

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
-import { isReport } from '../../drills/report/history.ts';
+import { isDrillReport } from '../../drills/report/history.ts';
 import { createPlayer, type PlayerOptions } from '../../monitor/recording/player.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
-import type { Monitor, Travel } from '../../monitor/types.ts';
+import type { Monitor, TimeTravel } from '../../monitor/types.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { recordingPath } from '../recording-path.ts';
@@ -11,7 +11,7 @@ import { parseAt } from './recording-at.ts';
 export type Replay = {
   /** A stand-in monitor that serves the recording and polls nothing. */
   readonly monitor: Pick<Monitor, 'store' | 'start' | 'refresh' | 'sampleOnly'>;
-  readonly travel: Travel;
+  readonly travel: TimeTravel;
   /** The message that explains why changes are disabled. */
   readonly frozen: string;
   /** Returns the report of the last drill that had ended by `at`, else the first report. Null if none was recorded. */
@@ -33,10 +33,10 @@ export function openReplay(
 ): Replay {
   const recording = openRecording(recordingPath(name));
   const { past, events, historyAt, notes } = recording;
-  const reports = recording.drills.filter(isReport).toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));
+  const reports = recording.drills.filter(isDrillReport).toSorted((a, b) => a.endedAt.localeCompare(b.endedAt));
   try {
-    const begun = events.find(({ id }) => id > 0)?.at ?? null;
-    const from = at === undefined || past.range === null ? begun : parseAt(at, past.range);
+    const firstEventAt = events.find(({ id }) => id > 0)?.at ?? null;
+    const from = at === undefined || past.range === null ? firstEventAt : parseAt(at, past.range);
     const [trouble] = notes;
     const player = createPlayer({ name: basename(name), past, events, historyAt, at: from, speed, clock, trouble });
     player.start();

@@ -3,13 +3,13 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../../base/errors.ts';
 import { stateDir } from '../../engine/state-dir.ts';
-import type { Recorder } from '../../monitor/recording/recorder.ts';
-import type { Recording, Store } from '../../monitor/types.ts';
+import type { SessionRecorder } from '../../monitor/recording/recorder.ts';
+import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
 
 export type ScreenRecordingOptions = {
   readonly env: NodeJS.ProcessEnv;
   /** The store to record. */
-  readonly store: Store;
+  readonly store: MonitorStore;
   /** Returns the stack's project name, or '' if no stack has been found yet. */
   readonly project: () => string;
   /** The paws-top version. */
@@ -22,13 +22,22 @@ export type ScreenRecordingOptions = {
  * Creates the recording control that the TUI starts and stops by key. Runs one recording at a time, each in a new file
  * in the project's state directory. The recorder module is loaded on first use.
  */
-export function screenRecording({ env, store, project, version, now }: ScreenRecordingOptions): Recording {
-  const listeners = new Set<(trouble: string | null) => void>();
-  let current: { readonly path: string; readonly recorder: Recorder; readonly failed: () => StackError | null } | null =
-    null;
+export function createScreenRecording({
+  env,
+  store,
+  project,
+  version,
+  now,
+}: ScreenRecordingOptions): RecordingControls {
+  const listeners = new Set<(errorMessage: string | null) => void>();
+  let current: {
+    readonly path: string;
+    readonly recorder: SessionRecorder;
+    readonly failed: () => StackError | null;
+  } | null = null;
   let starting = false;
-  const tell = (trouble: string | null): void => {
-    for (const listener of listeners) listener(trouble);
+  const notifyListeners = (errorMessage: string | null): void => {
+    for (const listener of listeners) listener(errorMessage);
   };
 
   async function begin(): Promise<string> {
@@ -37,7 +46,7 @@ export function screenRecording({ env, store, project, version, now }: ScreenRec
     await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
       throw new StackError('precondition', `nothing can be recorded in ${folder}`, { cause: error });
     });
-    const path = newPath(folder, nameOf(at));
+    const path = uniquePath(folder, formatFileTimestamp(at));
     const [{ startRecorder }, { watchDrillReports }] = await Promise.all([
       import('../../monitor/recording/recorder.ts'),
       import('./recording-drills.ts'),
@@ -48,14 +57,14 @@ export function screenRecording({ env, store, project, version, now }: ScreenRec
       failure = error;
       if (current?.path !== path) return;
       current = null;
-      tell(error.message);
+      notifyListeners(error.message);
     };
     current = {
       path,
       recorder: startRecorder({ path, store, now, version, drillReports, onEnd }),
       failed: () => failure,
     };
-    tell(null);
+    notifyListeners(null);
     return path;
   }
 
@@ -72,7 +81,7 @@ export function screenRecording({ env, store, project, version, now }: ScreenRec
       const ending = current;
       current = null;
       if (ending === null) return;
-      tell(null);
+      notifyListeners(null);
       await ending.recorder.stop();
       // The final flush may have failed.
       const failure = ending.failed();
@@ -88,26 +97,26 @@ export function screenRecording({ env, store, project, version, now }: ScreenRec
 }
 
 /** Stops any active recording when the TUI exits, and prints the file path or the error. */
-export async function endRecording(recording: Recording, say: (line: string) => void): Promise<void> {
+export async function endRecording(recording: RecordingControls, print: (line: string) => void): Promise<void> {
   const now = recording.state();
   if (now === null) return;
   try {
     await recording.stop();
-    say(`recorded to ${now.path}`);
+    print(`recorded to ${now.path}`);
   } catch (error) {
-    say(toProblem(error).message);
+    print(toProblem(error).message);
   }
 }
 
 /** Adds a numeric suffix if the file exists, since several recordings can start within one second. */
-function newPath(folder: string, name: string): string {
+function uniquePath(folder: string, name: string): string {
   let path = join(folder, `${name}.paws`);
   for (let nth = 2; existsSync(path); nth += 1) path = join(folder, `${name}-${nth}.paws`);
   return path;
 }
 
 /** Formats local time as `2026-11-24T21-03-58`, without colons because some file systems reject them. */
-function nameOf(at: number): string {
+function formatFileTimestamp(at: number): string {
   const local = new Date(at - new Date(at).getTimezoneOffset() * 60_000);
   return local.toISOString().slice(0, 19).replaceAll(':', '-');
 }

@@ -1,10 +1,10 @@
 import process from 'node:process';
-import { dumped } from '../../actions/operated.ts';
+import { loadDumpOperations } from '../../actions/operated.ts';
 import { StackError } from '../../base/errors.ts';
 import { bytes } from '../../base/format.ts';
-import { pathOf, wayTo } from '../../systems/kit/whole-file.ts';
-import type { CommandMeans } from '../command-means.ts';
-import { askOn } from '../drill/drill-confirm.ts';
+import { checkOutputPath, resolveUserPath } from '../../systems/kit/whole-file.ts';
+import type { CommandDependencies } from '../command-means.ts';
+import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { createProgress } from './progress.ts';
 import { withProject } from './with-project.ts';
 
@@ -12,17 +12,17 @@ import { withProject } from './with-project.ts';
  * `paws-top backup FILE`: dumps all data of the Patroni leader to FILE, which is written atomically. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function backup(given: CommandMeans): Promise<number> {
-  const { flags, words, stdout, stderr, env, color } = given;
+export async function backup(context: CommandDependencies): Promise<number> {
+  const { flags, words, stdout, stderr, env, color } = context;
   const [file] = words;
   if (file === undefined) throw new StackError('usage', 'say which file: paws-top backup FILE');
-  const path = pathOf(file);
-  const { exists, obstacle } = await wayTo(path);
+  const path = resolveUserPath(file);
+  const { exists, obstacle } = await checkOutputPath(path);
   if (obstacle !== null) throw new StackError('precondition', obstacle);
   // A backup only reads, so --read-only allows it.
-  const signal = given.ended();
+  const signal = context.ended();
   if (exists && !flags.yes) {
-    const confirm = askOn(process.stdin, process.stderr, signal);
+    const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
     if (confirm === null) throw new StackError('usage', `${file} is there already; --yes replaces it`);
     const answer = await confirm(`${file} is there already. Replace it? [y/N] `);
     if (!/^y(es)?$/i.test(answer.trim())) {
@@ -30,8 +30,8 @@ export async function backup(given: CommandMeans): Promise<number> {
       return signal.aborted ? 130 : 1;
     }
   }
-  return withProject(given, signal, async (means) => {
-    const { member, write } = await (await dumped()).from(means);
+  return withProject(context, signal, async (dependencies) => {
+    const { member, write } = await (await loadDumpOperations()).from(dependencies);
     const progress = createProgress({ output: stderr, env, color });
     progress.step('backup');
     progress.detail(`from ${member}`);

@@ -1,18 +1,18 @@
-import { operated } from '../../actions/operated.ts';
-import { besideCore, coreOf } from '../../actions/stack-core.ts';
+import { loadOperableSystems } from '../../actions/operated.ts';
+import { coreServicesOf, nonCoreContainers } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recognise } from '../../systems/find/recognise.ts';
 import type { Progress } from './progress.ts';
-import type { Mover } from './up-move.ts';
+import type { LeadershipMover } from './up-move.ts';
 
 /**
  * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any
  * profile can start from the data. If the move fails, prints a note; `up` then starts the extra members it needs.
  */
-export async function homeFirst({
+export async function moveLeadersToCore({
   project,
   containers,
   mover,
@@ -22,16 +22,16 @@ export async function homeFirst({
 }: {
   readonly project: Pick<ComposeProject, 'name' | 'file'>;
   readonly containers: readonly ContainerDetails[];
-  readonly mover: Mover;
+  readonly mover: LeadershipMover;
   readonly progress: Progress;
-  readonly cli: Run;
+  readonly cli: RunSubprocess;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
-  const core = coreOf(project);
-  const away = besideCore(containers, core);
-  const moving = (await operated()).filter(({ leaving }) => leaving?.move !== undefined);
-  const held = away.map(recognise).some((role) => moving.some(({ system }) => system === role));
-  if (!held) return;
+  const core = coreServicesOf(project);
+  const nonCore = nonCoreContainers(containers, core);
+  const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
+  const hasNonCoreMember = nonCore.map(recognise).some((role) => movableSystems.some(({ system }) => system === role));
+  if (!hasNonCoreMember) return;
   progress.step('leaders');
   try {
     const count = await mover.move(project.name, core);
@@ -43,7 +43,7 @@ export async function homeFirst({
     return;
   }
   progress.step('stop');
-  progress.detail(`${away.length} beside them`);
-  await cli(['stop', ...away.map(({ container }) => container.id)], { signal });
-  progress.done(`${away.length} beside them`);
+  progress.detail(`${nonCore.length} beside them`);
+  await cli(['stop', ...nonCore.map(({ container }) => container.id)], { signal });
+  progress.done(`${nonCore.length} beside them`);
 }

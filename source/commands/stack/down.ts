@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
 import {
   type ComposeProject,
-  composeOf,
   composeStep,
+  createComposeRunner,
   findCompose,
   openComposeProject,
   requireSuccess,
@@ -10,17 +10,17 @@ import {
 import { profilesOf } from '../../engine/compose/compose-file.ts';
 import { ensureSecrets, removeSecrets } from '../../engine/compose/secrets.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import { lastLines, type Run } from '../../engine/run.ts';
+import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import { engineTools } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
-import { observerLabel, observerOf } from '../../systems/find/graphs.ts';
-import { composeProject } from '../action-means.ts';
+import { observeProjectOf, observerLabel } from '../../systems/find/graphs.ts';
+import { resolveComposeProject } from '../action-means.ts';
 import { stopWatcher } from '../metrics/watcher.ts';
-import { refuseStack } from '../swarm/down.ts';
+import { rejectSwarmStack } from '../swarm/down.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { homeFirst } from './down-home.ts';
-import { createProgress, type Output, type Progress } from './progress.ts';
-import { createMover, type Mover, type OpenMeans } from './up-move.ts';
+import { moveLeadersToCore } from './down-home.ts';
+import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
+import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './up-move.ts';
 
 export type DownOptions = {
   /** Remove the data too. */
@@ -29,14 +29,14 @@ export type DownOptions = {
   readonly composeFile: string | null;
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
-  readonly stderr: Output;
+  readonly stderr: ProgressOutput;
   readonly color: boolean;
   readonly signal?: AbortSignal | undefined;
   /** Opens the dependencies needed to move leadership to the members that are in every profile. */
-  readonly openMeans: OpenMeans;
+  readonly openMeans: OpenActionDependencies;
   /** Overrides for tests. */
   readonly connect?: typeof connectEngine;
-  readonly run?: Run;
+  readonly run?: RunSubprocess;
 };
 
 /**
@@ -47,7 +47,7 @@ export type DownOptions = {
 export async function down(options: DownOptions): Promise<number> {
   const { env, stderr, signal } = options;
   const progress = createProgress({ output: stderr, env, color: options.color });
-  const mover = createMover({ ...options, progress });
+  const mover = createLeadershipMover({ ...options, progress });
   let engine: Engine | null = null;
   try {
     return await untilAborted(signal, async () => {
@@ -70,48 +70,59 @@ export async function down(options: DownOptions): Promise<number> {
   }
 }
 
-async function takeDown(options: DownOptions, engine: Engine, mover: Mover, progress: Progress): Promise<number> {
+async function takeDown(
+  options: DownOptions,
+  engine: Engine,
+  mover: LeadershipMover,
+  progress: Progress,
+): Promise<number> {
   const { env, stderr } = options;
   const tools = engineTools(engine, options);
-  const own = await openComposeProject(options);
-  if (own.own) await endObserving(options, own.name, tools.cli, progress);
-  if (engine.swarm !== undefined) await refuseStack(tools.cli, own.name, options.volumes);
-  const left = () => resources(tools.cli, own.name);
-  const before = await left();
-  if (count(before, options.volumes) === 0) {
-    if (options.volumes) await removeSecrets(env, own.name, engine);
+  const target = await openComposeProject(options);
+  if (target.own) await removeObservability(options, target.name, tools.cli, progress);
+  if (engine.swarm !== undefined) await rejectSwarmStack(tools.cli, target.name, options.volumes);
+  const remaining = () => listResources(tools.cli, target.name);
+  const before = await remaining();
+  if (countResources(before, options.volumes) === 0) {
+    if (options.volumes) await removeSecrets(env, target.name, engine);
     const kept = before.volumes.length === 0 ? '' : `; ${before.volumes.length} volumes stay`;
-    stderr.write(`nothing of "${own.name}" is there${kept}\n`);
+    stderr.write(`nothing of "${target.name}" is there${kept}\n`);
     return 0;
   }
-  const containers = (await engine.list()).filter(({ container }) => container.project === own.name);
+  const containers = (await engine.list()).filter(({ container }) => container.project === target.name);
   // Null if the Compose files that created the containers can no longer be read.
-  const project = await composeProject({ ...options, project: own.name }, containers).catch(() => null);
+  const project = await resolveComposeProject({ ...options, project: target.name }, containers).catch(() => null);
   // Leadership does not matter if the data is being deleted.
   if (project !== null && !options.volumes) {
-    await keepSecrets({ env, engine }, project, containers, before.volumes);
-    await homeFirst({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
+    await saveSecrets({ env, engine }, project, containers, before.volumes);
+    await moveLeadersToCore({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
   }
   progress.step('down');
-  const done = project !== null && (await byCompose(options, project, tools.run, progress));
-  if (!done || count(await left(), options.volumes) > 0) await byLabels(options, tools.cli, await left(), progress);
-  if (options.volumes) await removeSecrets(env, own.name, engine);
-  progress.done(summary(before, options.volumes));
+  const done = project !== null && (await removeWithCompose(options, project, tools.run, progress));
+  if (!done || countResources(await remaining(), options.volumes) > 0)
+    await removeByLabels(options, tools.cli, await remaining(), progress);
+  if (options.volumes) await removeSecrets(env, target.name, engine);
+  progress.done(formatSummary(before, options.volumes));
   return 0;
 }
 
 /** Removes the observability containers. This must run first, because they are attached to the stack's network. */
-async function endObserving(options: DownOptions, stack: string, cli: Run, progress: Progress): Promise<void> {
+async function removeObservability(
+  options: DownOptions,
+  stack: string,
+  cli: RunSubprocess,
+  progress: Progress,
+): Promise<void> {
   await stopWatcher(options.env, stack);
-  const found = await resources(cli, observerOf(stack), `label=${observerLabel}`);
-  if (count(found, options.volumes) === 0) return;
+  const found = await listResources(cli, observeProjectOf(stack), `label=${observerLabel}`);
+  if (countResources(found, options.volumes) === 0) return;
   progress.step('observe');
-  await byLabels(options, cli, found, progress);
-  progress.done(summary(found, options.volumes));
+  await removeByLabels(options, cli, found, progress);
+  progress.done(formatSummary(found, options.volumes));
 }
 
 /** Saves the passwords for the volumes that stay. If another user created the containers, they may hold the only copy. */
-async function keepSecrets(
+async function saveSecrets(
   { env, engine }: { readonly env: NodeJS.ProcessEnv; readonly engine: Engine },
   project: ComposeProject,
   containers: readonly ContainerDetails[],
@@ -137,12 +148,16 @@ type Resources = {
   readonly volumes: readonly string[];
 };
 
-const listDeadlineMs = 30_000;
+const listTimeoutMs = 30_000;
 
-async function resources(cli: Run, project: string, ...more: readonly string[]): Promise<Resources> {
-  const filter = [`label=com.docker.compose.project=${project}`, ...more].flatMap((one) => ['--filter', one]);
+async function listResources(
+  cli: RunSubprocess,
+  project: string,
+  ...extraFilters: readonly string[]
+): Promise<Resources> {
+  const filter = [`label=com.docker.compose.project=${project}`, ...extraFilters].flatMap((one) => ['--filter', one]);
   const ids = async (argv: readonly string[]) => {
-    const result = await cli([...argv, ...filter], { timeoutMs: listDeadlineMs });
+    const result = await cli([...argv, ...filter], { timeoutMs: listTimeoutMs });
     // Mistaking a failed listing for an empty one would delete the secrets of volumes that still exist.
     return requireSuccess(result, argv.join(' ')).stdout.split(/\s+/).filter(Boolean);
   };
@@ -154,26 +169,26 @@ async function resources(cli: Run, project: string, ...more: readonly string[]):
   return { containers, networks, volumes };
 }
 
-function count({ containers, networks, volumes }: Resources, withVolumes: boolean): number {
+function countResources({ containers, networks, volumes }: Resources, withVolumes: boolean): number {
   return containers.length + networks.length + (withVolumes ? volumes.length : 0);
 }
 
-function summary({ containers, networks, volumes }: Resources, withVolumes: boolean): string {
+function formatSummary({ containers, networks, volumes }: Resources, withVolumes: boolean): string {
   const kept =
     volumes.length === 0 ? '' : withVolumes ? `, ${volumes.length} volumes` : `; ${volumes.length} volumes stay`;
   return `removed ${containers.length} containers, ${networks.length} networks${kept}`;
 }
 
-async function byCompose(
+async function removeWithCompose(
   options: DownOptions,
   project: ComposeProject,
-  run: Run,
+  run: RunSubprocess,
   progress: Progress,
 ): Promise<boolean> {
   const found = await findCompose(run);
   if (found === null) return false;
   const profiles = profilesOf(project.file);
-  const compose = composeOf(run, { command: found.command, project, env: options.env, profiles });
+  const compose = createComposeRunner(run, { command: found.command, project, env: options.env, profiles });
   const result = await compose(['down', '--remove-orphans', ...(options.volumes ? ['--volumes'] : [])], {
     signal: options.signal,
     onLine: (line) => progress.detail(composeStep(line, project.name) ?? ''),
@@ -182,17 +197,17 @@ async function byCompose(
   return result.exitCode === 0;
 }
 
-async function byLabels(
+async function removeByLabels(
   { volumes, signal }: DownOptions,
-  cli: Run,
-  left: Resources,
+  cli: RunSubprocess,
+  remaining: Resources,
   progress: Progress,
 ): Promise<void> {
   const removals: [readonly string[], readonly string[]][] = [
-    [['stop'], left.containers],
-    [['rm', '--force'], left.containers],
-    [['network', 'rm'], left.networks],
-    [['volume', 'rm'], volumes ? left.volumes : []],
+    [['stop'], remaining.containers],
+    [['rm', '--force'], remaining.containers],
+    [['network', 'rm'], remaining.networks],
+    [['volume', 'rm'], volumes ? remaining.volumes : []],
   ];
   for (const [argv, ids] of removals) {
     if (ids.length === 0) continue;

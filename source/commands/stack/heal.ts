@@ -1,10 +1,10 @@
 import { StackError, toProblem } from '../../base/errors.ts';
 import { type HealOptions, healJournals, isLeftBehind } from '../../drills/journal/heal.ts';
-import { takeHealed } from '../../drills/journal/healed-log.ts';
+import { takeHealedRecords } from '../../drills/journal/healed-log.ts';
 import { type Journal, listAllJournals } from '../../drills/journal/journal.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
-export type Healing = Pick<HealOptions, 'env' | 'connect' | 'mend'> & {
+export type HealCommandOptions = Pick<HealOptions, 'env' | 'connect' | 'mend'> & {
   /** Null selects every project that has a journal. */
   readonly project: string | null;
 };
@@ -14,16 +14,16 @@ export type Healing = Pick<HealOptions, 'env' | 'connect' | 'mend'> & {
  * Exits 0 on success, 1 if a fault could not be undone, 69 if there is no engine.
  */
 export async function heal(
-  options: Healing & {
+  options: HealCommandOptions & {
     readonly write: (text: string) => Promise<void>;
     readonly stderr: { write(text: string): unknown };
   },
 ): Promise<number> {
   const { write, stderr } = options;
   const journals = journalsOf(options);
-  for (const sentence of await healedMeanwhile(options, journals)) stderr.write(`${sentence}\n`);
+  for (const message of await takeWatchdogMessages(options, journals)) stderr.write(`${message}\n`);
   const writing: Promise<void>[] = [];
-  const say = (sentence: string) => writing.push(write(`${sentence}\n`));
+  const say = (message: string) => writing.push(write(`${message}\n`));
   try {
     const onWait = (entry: JournalEntry, until: number): void => {
       const seconds = Math.ceil((until - Date.now()) / 1000);
@@ -31,7 +31,7 @@ export async function heal(
     };
     const done = await healJournals({ ...options, journals, which: 'all', now: Date.now, say, onWait });
     if (done === 0) say('nothing to heal');
-    else if (writing.length === 0) say(`nothing was left to undo; ${counted(done)} taken out of the journal`);
+    else if (writing.length === 0) say(`nothing was left to undo; ${formatEntryCount(done)} taken out of the journal`);
     return 0;
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
@@ -48,12 +48,12 @@ export async function heal(
  * Resolves with the entries that are still left behind.
  */
 export async function healAtStart(
-  options: Healing & { readonly heal: boolean; readonly say: (line: string) => void },
+  options: HealCommandOptions & { readonly heal: boolean; readonly say: (line: string) => void },
 ): Promise<readonly JournalEntry[]> {
   const { say } = options;
   const journals = journalsOf(options);
   try {
-    for (const sentence of await healedMeanwhile(options, journals)) say(sentence);
+    for (const message of await takeWatchdogMessages(options, journals)) say(message);
     if (options.heal) {
       await healJournals({
         ...options,
@@ -61,16 +61,16 @@ export async function healAtStart(
         which: 'left-behind',
         hurried: true,
         now: Date.now,
-        say: (sentence, { project }) => say(`healed in "${project}": ${sentence}`),
+        say: (message, { project }) => say(`healed in "${project}": ${message}`),
       });
     }
   } catch (error) {
     for (const line of toProblem(error).message.split('\n')) say(line);
   }
-  return leftBehind(journals);
+  return listLeftBehind(journals);
 }
 
-async function leftBehind(journals: readonly Journal[]): Promise<readonly JournalEntry[]> {
+async function listLeftBehind(journals: readonly Journal[]): Promise<readonly JournalEntry[]> {
   const left: JournalEntry[] = [];
   for (const journal of journals) {
     const { entries } = await journal.list().catch(() => ({ entries: [] })); // the error was already reported
@@ -79,22 +79,25 @@ async function leftBehind(journals: readonly Journal[]): Promise<readonly Journa
   return left;
 }
 
-function journalsOf({ env, project }: Healing): readonly Journal[] {
+function journalsOf({ env, project }: HealCommandOptions): readonly Journal[] {
   return listAllJournals(env).filter((journal) => project === null || journal.project === project);
 }
 
-async function healedMeanwhile({ env }: Healing, journals: readonly Journal[]): Promise<readonly string[]> {
-  const healed = await Promise.all(journals.map(({ project }) => takeHealed(env, project)));
+async function takeWatchdogMessages(
+  { env }: HealCommandOptions,
+  journals: readonly Journal[],
+): Promise<readonly string[]> {
+  const healed = await Promise.all(journals.map(({ project }) => takeHealedRecords(env, project)));
   return healed
     .flat()
-    .map(({ at, project, text }) => `healed in "${project}" at ${clock(at)} by the dead-man: ${text}`);
+    .map(({ at, project, text }) => `healed in "${project}" at ${formatTime(at)} by the dead-man: ${text}`);
 }
 
 /** Formats local time, with the date if it is not today. */
-function clock(at: number): string {
+function formatTime(at: number): string {
   const time = new Date(at);
   const today = time.toDateString() === new Date().toDateString();
   return `${today ? '' : `${time.toDateString()} `}${time.toTimeString().slice(0, 5)}`;
 }
 
-const counted = (entries: number) => (entries === 1 ? 'one entry' : `${entries} entries`);
+const formatEntryCount = (entries: number) => (entries === 1 ? 'one entry' : `${entries} entries`);

@@ -2,8 +2,8 @@ import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import type { Mend } from '../../drills/journal/heal.ts';
-import { mender } from '../../drills/journal/mender.ts';
+import type { ApplyUndo } from '../../drills/journal/heal.ts';
+import { createUndoHandler } from '../../drills/journal/mender.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { Access, Engine } from '../../engine/types.ts';
@@ -11,19 +11,19 @@ import { survey } from '../../systems/find/survey.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** Returns the dependencies for undoing faults. They connect only when used. */
-export function healingMeans(env: NodeJS.ProcessEnv): {
+export function createHealDependencies(env: NodeJS.ProcessEnv): {
   readonly connect: (host: string | null) => Promise<Engine>;
-  readonly mend: Mend;
+  readonly mend: ApplyUndo;
 } {
   return {
     connect: (host) => connectEngine({ host, env }),
     mend: (undo, entry, engine) =>
-      mender(() => withSslFlags(entry, () => membersFor(entry, engine)))(undo, entry, engine),
+      createUndoHandler(() => withSslFlags(entry, () => discoverMembers(entry, engine)))(undo, entry, engine),
   };
 }
 
 /** Discovers members with the project file that an entry was written with. The one in the current directory may be unrelated. */
-async function membersFor({ project, folder }: JournalEntry, engine: Engine): Promise<readonly Access[]> {
+async function discoverMembers({ project, folder }: JournalEntry, engine: Engine): Promise<readonly Access[]> {
   const all = await engine.list();
   try {
     return (await survey(engine, all, { project, folder: folder ?? null })).access;

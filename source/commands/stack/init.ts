@@ -5,12 +5,12 @@ import type { Topology } from '../../base/topology.ts';
 import { composeDir } from '../../engine/compose/compose-dir.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
-import { folderOf, projectFileIn, projectFileName, usesCurrentFolder } from '../../systems/find/said.ts';
+import { composeFolderOf, projectFileIn, projectFileName, usesCurrentFolder } from '../../systems/find/said.ts';
 import { survey } from '../../systems/find/survey.ts';
-import type { CommandMeans } from '../command-means.ts';
+import type { CommandDependencies } from '../command-means.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */
-export async function init({ flags, env, stdout }: CommandMeans): Promise<number> {
+export async function init({ flags, env, stdout }: CommandDependencies): Promise<number> {
   const engine = await connectEngine({ host: flags.host ?? null, env });
   try {
     const all = await engine.list();
@@ -18,7 +18,7 @@ export async function init({ flags, env, stdout }: CommandMeans): Promise<number
     const { topology } = await survey(engine, all, { project });
     if (topology.containers.length === 0)
       throw new StackError('precondition', 'there is no stack to write of: start it');
-    const { path, text } = fileFor(topology, all);
+    const { path, text } = buildProjectFile(topology, all);
     await writeFile(path, text, { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
       const why = cause.code === 'EEXIST' ? 'is there already' : 'cannot be written';
       throw new StackError('precondition', `${path} ${why}`, cause.code === 'EEXIST' ? {} : { cause });
@@ -31,10 +31,13 @@ export async function init({ flags, env, stdout }: CommandMeans): Promise<number
 }
 
 /** Returns the file's text and path (beside the Compose file, or in the current directory). @throws StackError `precondition` */
-export function fileFor({ containers }: Topology, all: readonly ContainerDetails[]): { path: string; text: string } {
+export function buildProjectFile(
+  { containers }: Topology,
+  all: readonly ContainerDetails[],
+): { path: string; text: string } {
   const own = new Set(containers.map(({ id }) => id));
   const details = all.filter(({ container }) => own.has(container.id));
-  const folder = folderOf(details.filter((each) => !usesCurrentFolder(each))) ?? process.cwd();
+  const folder = composeFolderOf(details.filter((each) => !usesCurrentFolder(each))) ?? process.cwd();
   if (isInsidePackage(folder)) {
     const reason = 'it is inside the installed package, which an update replaces';
     throw new StackError('precondition', `cannot write to ${folder}: ${reason}; run init in a directory of your own`);
@@ -46,7 +49,7 @@ export function fileFor({ containers }: Topology, all: readonly ContainerDetails
   );
   return {
     path: projectFileIn(folder) ?? join(folder, projectFileName),
-    text: `${schemaLine(folder)}\n${textOf(lines.join(''))}`,
+    text: `${schemaLine(folder)}\n${renderProjectFile(lines.join(''))}`,
   };
 }
 
@@ -59,11 +62,11 @@ function isInsidePackage(folder: string): boolean {
 /** Editors that use yaml-language-server find the schema by this comment. A relative path also works in other checkouts. */
 function schemaLine(folder: string): string {
   const schema = join(composeDir(), 'schemas', 'paws-top.schema.json');
-  const near = relative(folder, schema);
-  return `# yaml-language-server: $schema=${near.startsWith('..') ? schema : near}`;
+  const relativePath = relative(folder, schema);
+  return `# yaml-language-server: $schema=${relativePath.startsWith('..') ? schema : relativePath}`;
 }
 
-const textOf = (
+const renderProjectFile = (
   services: string,
 ): string => `# Written by paws-top init. Settings in this file override auto-discovery; you can delete entries that are correct.
 # With a port, and a password from the environment: { system: redis, port: 6380, password: $CACHE_PASSWORD }

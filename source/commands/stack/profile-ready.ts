@@ -1,11 +1,11 @@
 import { isSettling, readProfileFacts } from '../../actions/profile/facts.ts';
 import { planProfile } from '../../actions/profile/plan.ts';
 import type { ProfilePlan } from '../../actions/profile/types.ts';
-import type { ActionMeans } from '../../systems/kit/types.ts';
+import type { ActionDependencies } from '../../systems/kit/types.ts';
 
 /** Returns the profile plan as soon as nothing blocks it, or the latest plan once `patienceMs` has elapsed. */
-export async function readyPlan(
-  means: ActionMeans,
+export async function waitForReadyPlan(
+  means: ActionDependencies,
   wanted: string,
   {
     patienceMs,
@@ -18,16 +18,17 @@ export async function readyPlan(
     readonly say: (text: string) => void;
   },
 ): Promise<ProfilePlan> {
-  let told = false;
+  let hasPrintedReason = false;
   const deadline = performance.now() + patienceMs;
   for (;;) {
     const facts = await readProfileFacts(means, wanted);
     const plan = planProfile(facts, wanted);
     const settled = plan.missing.length === 0 && facts.seen?.report.verdict.level !== 'unknown' && !isSettling(facts);
     if (settled || performance.now() > deadline || signal.aborted) return plan;
-    if (!told && plan.missing[0] !== undefined) say(`not yet: ${plan.missing[0]} (${patienceMs / 1_000} s at most)`);
-    told ||= plan.missing.length > 0;
+    if (!hasPrintedReason && plan.missing[0] !== undefined)
+      say(`not yet: ${plan.missing[0]} (${patienceMs / 1_000} s at most)`);
+    hasPrintedReason ||= plan.missing.length > 0;
     const before = means.seen();
-    await means.until((seen) => seen !== before, { deadlineMs: 2_000, what: 'another look', signal }).catch(() => {});
+    await means.until((state) => state !== before, { deadlineMs: 2_000, what: 'another look', signal }).catch(() => {});
   }
 }

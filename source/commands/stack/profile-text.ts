@@ -1,31 +1,33 @@
 import type { ProfilePlan } from '../../actions/profile/types.ts';
 import { bytes } from '../../base/format.ts';
-import { finish, hung, type TextOptions } from '../../text/plain-table.ts';
+import { hangingIndent, joinBlocks, type TextOptions } from '../../text/plain-table.ts';
 
 /**
  * Formats a plan for `paws-top profile`: the current and target profiles, the effects, then each step with its exact
  * request or command. The text ends with a newline.
  */
-export function profileText(plan: ProfilePlan, options: TextOptions): string {
+export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): string {
   const width = Math.max(40, options.width);
   const from = plan.from === null ? '' : `${plan.from} → `;
   const steps = plan.steps.flatMap(({ text, literal }, index) => [
-    ...hung(`${`${index + 1}.`.padStart(4)} `, text, width),
+    ...hangingIndent(`${`${index + 1}.`.padStart(4)} `, text, width),
     // Not wrapped, so that it can be copied.
     ...(literal === '' ? [] : [`       ${literal}`]),
   ]);
   const lines = [
     plan.from === plan.to && plan.steps.length === 0 ? `${plan.to} is whole: nothing to do` : `${from}${plan.to}`,
-    ...[...plan.effects, memoryText(plan.memory), ...plan.unknown]
+    ...[...plan.effects, formatMemory(plan.memory), ...plan.unknown]
       .filter((text) => text !== '')
-      .flatMap((text) => hung('  - ', text, width)),
+      .flatMap((text) => hangingIndent('  - ', text, width)),
     ...(steps.length === 0 ? [] : ['steps', ...steps]),
-    ...(plan.missing.length === 0 ? [] : ['not now', ...plan.missing.flatMap((text) => hung('  - ', text, width))]),
+    ...(plan.missing.length === 0
+      ? []
+      : ['not now', ...plan.missing.flatMap((text) => hangingIndent('  - ', text, width))]),
   ];
-  return `${finish([lines], options)}\n`;
+  return `${joinBlocks([lines], options)}\n`;
 }
 
-function memoryText({ needsBytes, freesBytes, measured, availableBytes }: ProfilePlan['memory']): string {
+function formatMemory({ needsBytes, freesBytes, measured, availableBytes }: ProfilePlan['memory']): string {
   const parts = [
     ...(needsBytes > 0 ? [`needs ${bytes(needsBytes)}${measured ? ', as measured here' : ' at most'}`] : []),
     ...(freesBytes > 0 ? [`frees ${bytes(freesBytes)}`] : []),

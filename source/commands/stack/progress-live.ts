@@ -1,27 +1,27 @@
 import { isUtf8 } from '../../base/locale.ts';
-import { type Progress, type ProgressOptions, type Row, seconds, type Tone } from './progress-plain.ts';
+import { formatElapsed, type Progress, type ProgressOptions, type ProgressRow, type Tone } from './progress-plain.ts';
 
 const nameWidth = 8;
 
 /** Terminal progress: finished steps stay as lines; the current step and what it waits for are redrawn below them. */
-export function liveProgress({ output, env, color, now = () => performance.now() }: ProgressOptions): Progress {
+export function createLiveProgress({ output, env, color, now = () => performance.now() }: ProgressOptions): Progress {
   const glyphs = isUtf8(env, process.platform) ? unicode : ascii;
   const paint = (tone: Tone | 'dim', text: string) =>
     color && !env.NO_COLOR ? `\x1b[${codes[tone]}m${text}\x1b[0m` : text;
-  let step: (Doing & { rows: readonly Row[] }) | null = null;
-  const besides = new Set<Doing>();
-  let drawn = 0;
+  let step: (ActiveTask & { rows: readonly ProgressRow[] }) | null = null;
+  const backgroundTasks = new Set<ActiveTask>();
+  let drawnLines = 0;
   let ticks = 0;
   const width = () => Math.max(20, (output.columns ?? 80) - 1);
   const timer = setInterval(() => draw([]), 120);
   timer.unref();
 
   const stepLine = (mark: string, name: string, text: string, tookMs: number) => {
-    const time = seconds(tookMs);
+    const time = formatElapsed(tookMs);
     const room = width() - nameWidth - 3 - time.length - 1;
     return `${mark} ${name.padEnd(nameWidth)} ${truncate(text, room).padEnd(room)} ${paint('dim', time)}`;
   };
-  const grid = (rows: readonly Row[]) => {
+  const grid = (rows: readonly ProgressRow[]) => {
     const longest = Math.max(...rows.map(({ name }) => name.length));
     // At least as wide as "unhealthy", so that columns do not shift when a state changes.
     const cell = longest + Math.max(9, ...rows.map(({ state }) => state.length)) + 6;
@@ -36,15 +36,15 @@ export function liveProgress({ output, env, color, now = () => performance.now()
     );
   };
   /** Draws a frame in one write: erases the previous live lines, prints the permanent lines, then the new live lines. */
-  const draw = (staying: readonly string[]) => {
+  const draw = (permanentLines: readonly string[]) => {
     ticks += 1;
     const frame = glyphs.spinner[ticks % glyphs.spinner.length] ?? '';
-    const doing = ({ name, detail, since }: Doing) => stepLine(paint('busy', frame), name, detail, now() - since);
-    const moving = [...(step === null ? [] : [doing(step), ...grid(step.rows)]), ...[...besides].map(doing)];
-    const back = drawn === 0 ? '' : `\x1b[${drawn}A`;
-    if (drawn + staying.length + moving.length === 0) return;
-    output.write(`${back}\r\x1b[J${[...staying, ...moving].map((text) => `${text}\n`).join('')}`);
-    drawn = moving.length;
+    const task = ({ name, detail, since }: ActiveTask) => stepLine(paint('busy', frame), name, detail, now() - since);
+    const liveLines = [...(step === null ? [] : [task(step), ...grid(step.rows)]), ...[...backgroundTasks].map(task)];
+    const back = drawnLines === 0 ? '' : `\x1b[${drawnLines}A`;
+    if (drawnLines + permanentLines.length + liveLines.length === 0) return;
+    output.write(`${back}\r\x1b[J${[...permanentLines, ...liveLines].map((text) => `${text}\n`).join('')}`);
+    drawnLines = liveLines.length;
   };
   const end = (tone: 'good' | 'bad', text: string) => {
     if (step === null) return;
@@ -68,28 +68,28 @@ export function liveProgress({ output, env, color, now = () => performance.now()
     },
     done: (text) => end('good', text),
     beside: (name) => {
-      const doing: Doing = { name, since: now(), detail: '' };
-      besides.add(doing);
+      const task: ActiveTask = { name, since: now(), detail: '' };
+      backgroundTasks.add(task);
       return {
         detail: (text) => {
-          doing.detail = text;
+          task.detail = text;
         },
         note: (text) => draw([paint('dim', `  ${text}`)]),
         done: (text) => {
-          if (!besides.delete(doing)) return;
-          draw(text === '' ? [] : [stepLine(paint('good', glyphs.good), name, text, now() - doing.since)]);
+          if (!backgroundTasks.delete(task)) return;
+          draw(text === '' ? [] : [stepLine(paint('good', glyphs.good), name, text, now() - task.since)]);
         },
       };
     },
     close: (outcome) => {
       clearInterval(timer);
-      besides.clear();
+      backgroundTasks.clear();
       end(outcome === 'failed' ? 'bad' : 'good', step?.detail ?? '');
     },
   };
 }
 
-type Doing = { readonly name: string; readonly since: number; detail: string };
+type ActiveTask = { readonly name: string; readonly since: number; detail: string };
 
 const codes = { good: '32', busy: '33', bad: '31', dim: '2' } as const;
 const unicode = { good: '✓', busy: '·', bad: '✗', spinner: [...'⠋⠙⠹⠸⠼⠴⠦⠧⠇⠏'] };

@@ -1,5 +1,5 @@
 /** The stream that progress is written to: a terminal, a file or a test double. */
-export type Output = {
+export type ProgressOutput = {
   write(text: string): unknown;
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;
@@ -7,7 +7,7 @@ export type Output = {
 
 export type Tone = 'good' | 'busy' | 'bad';
 /** The status of one of several items that a step waits for. */
-export type Row = { readonly name: string; readonly state: string; readonly tone: Tone };
+export type ProgressRow = { readonly name: string; readonly state: string; readonly tone: Tone };
 
 /** Shows the progress of a long-running command. Each step ends when the next one begins. */
 export type Progress = {
@@ -17,50 +17,50 @@ export type Progress = {
   /** Prints a permanent line above the following steps. */
   note(text: string): void;
   /** Shows the items that the step waits for. Without a terminal, prints one line per change. */
-  rows(rows: readonly Row[]): void;
+  rows(rows: readonly ProgressRow[]): void;
   /** Ends the step and prints its result. */
   done(text: string): void;
   /** Starts a background task that runs alongside the steps and has its own line until it is done. */
-  beside(name: string): Beside;
+  beside(name: string): BackgroundProgress;
   /** Ends any open step with the given outcome, and stops drawing. */
   close(outcome: 'done' | 'failed'): void;
 };
 
-export type Beside = Pick<Progress, 'detail' | 'note'> & {
+export type BackgroundProgress = Pick<Progress, 'detail' | 'note'> & {
   /** Ends the task. An empty string prints nothing. */
   done(text: string): void;
 };
 
 export type ProgressOptions = {
-  readonly output: Output;
+  readonly output: ProgressOutput;
   readonly env: NodeJS.ProcessEnv;
   readonly color: boolean;
   readonly now?: () => number;
 };
 
 /** Without a terminal, a step prints at most one detail line per this many ms. */
-const detailEveryMs = 10_000;
+const detailIntervalMs = 10_000;
 
 /** Progress for non-terminal output: prints one line per change. */
-export function plainProgress({ output, now = () => performance.now() }: ProgressOptions): Progress {
+export function createPlainProgress({ output, now = () => performance.now() }: ProgressOptions): Progress {
   let states = new Map<string, string>();
   const line = (text: string) => output.write(`${text}\n`);
-  const begin = (name: string): Beside => {
+  const begin = (name: string): BackgroundProgress => {
     const since = now();
-    let toldAt = since;
+    let printedAt = since;
     return {
       detail: (text) => {
-        if (text === '' || now() - toldAt < detailEveryMs) return;
-        toldAt = now();
+        if (text === '' || now() - printedAt < detailIntervalMs) return;
+        printedAt = now();
         line(`${name}: ${text}`);
       },
       note: (text) => line(`${name}: ${text}`),
       done: (text) => {
-        if (text !== '') line(`${name}: ${text} (${seconds(now() - since)})`);
+        if (text !== '') line(`${name}: ${text} (${formatElapsed(now() - since)})`);
       },
     };
   };
-  let step: Beside | null = null;
+  let step: BackgroundProgress | null = null;
   const end = (text: string) => {
     step?.done(text);
     step = null;
@@ -83,7 +83,7 @@ export function plainProgress({ output, now = () => performance.now() }: Progres
   };
 }
 
-export function seconds(ms: number): string {
+export function formatElapsed(ms: number): string {
   return ms < 60_000
     ? `${(ms / 1000).toFixed(1)} s`
     : `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;

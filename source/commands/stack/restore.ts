@@ -1,10 +1,10 @@
 import process from 'node:process';
-import { dumped } from '../../actions/operated.ts';
+import { loadDumpOperations } from '../../actions/operated.ts';
 import { StackError } from '../../base/errors.ts';
 import { inPlaceChoice } from '../../systems/kit/actions/operations.ts';
-import type { Given } from '../../systems/kit/types.ts';
-import type { CommandMeans } from '../command-means.ts';
-import { askOn } from '../drill/drill-confirm.ts';
+import type { ActionContext } from '../../systems/kit/types.ts';
+import type { CommandDependencies } from '../command-means.ts';
+import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { createProgress } from './progress.ts';
 import { withProject } from './with-project.ts';
@@ -13,14 +13,14 @@ import { withProject } from './with-project.ts';
  * `paws-top restore FILE`: prints what will be replaced, asks for confirmation, and restores the backup. Exits 0 on
  * success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`
  */
-export async function restore(given: CommandMeans): Promise<number> {
-  const { flags, words, stdout, stderr, env, color } = given;
+export async function restore(context: CommandDependencies): Promise<number> {
+  const { flags, words, stdout, stderr, env, color } = context;
   const [file] = words;
   if (file === undefined) throw new StackError('usage', 'say which file: paws-top restore FILE');
-  const signal = given.interrupted();
-  const confirm = askOn(process.stdin, process.stderr, signal);
+  const signal = context.interrupted();
+  const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
   if (confirm === null && !flags.yes) throw new StackError('usage', 'without a terminal to ask, a restore needs --yes');
-  const { system, from, check, restore: createAction } = await dumped();
+  const { system, from, check, restore: createAction } = await loadDumpOperations();
   try {
     await untilAborted(signal, () => check(file, signal));
   } catch (error) {
@@ -29,15 +29,15 @@ export async function restore(given: CommandMeans): Promise<number> {
     return 130;
   }
   const restoreAction = createAction(flags.inPlace);
-  return withProject(given, signal, async (means) => {
+  return withProject(context, signal, async (means) => {
     await from(means);
     const seen = means.seen();
     if (seen === null) throw new StackError('precondition', `there is no stack "${means.project}"`);
     const target = { name: system, system, member: null, container: null };
-    const about: Given = { targets: [target], input: file, seen, means };
+    const actionInput: ActionContext = { targets: [target], input: file, seen, means };
     const obstacle = restoreAction.unavailable(target, seen);
     if (obstacle !== null) throw new StackError('precondition', `not now: ${obstacle}`);
-    const { effects, refused, choices } = await untilAborted(signal, () => restoreAction.preview(about));
+    const { effects, refused, choices } = await untilAborted(signal, () => restoreAction.preview(actionInput));
     if (refused !== null) throw new StackError('precondition', refused);
     await stdout.write(`${effects.join('\n')}\n`);
     const isInPlace = choices.includes(inPlaceChoice);
@@ -58,7 +58,7 @@ export async function restore(given: CommandMeans): Promise<number> {
     progress.step('restore');
     try {
       const choice = isInPlace ? inPlaceChoice.id : (choices[0]?.id ?? '');
-      const result = await restoreAction.run({ ...about, choice, signal, say: progress.detail });
+      const result = await restoreAction.run({ ...actionInput, choice, signal, say: progress.detail });
       progress.done(file);
       progress.close('done');
       await stdout.write(`${result}\n`);

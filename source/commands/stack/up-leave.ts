@@ -1,17 +1,17 @@
-import { inLeavingOrder, type Leaver, removeServices } from '../../actions/profile/leave-remove.ts';
+import { type DepartingContainer, removeServices, sortInRemovalOrder } from '../../actions/profile/leave-remove.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recognise } from '../../systems/find/recognise.ts';
 import type { Progress } from './progress.ts';
-import type { Mover } from './up-move.ts';
+import type { LeadershipMover } from './up-move.ts';
 
 /** A container to be removed, and whether it is running. */
-export type LeavingContainer = Leaver & { readonly runs: boolean };
+export type LeavingContainer = DepartingContainer & { readonly runs: boolean };
 
 /** Returns the containers of services that are in the Compose file but not in the target profile, in removal order. */
-export function leavingServices(
+export function findLeavingContainers(
   project: Pick<ComposeProject, 'name' | 'file'>,
   staying: readonly ComposeService[],
   containers: readonly ContainerDetails[],
@@ -25,7 +25,7 @@ export function leavingServices(
       if (service === null || !known.has(service) || stay.has(service)) return [];
       return [{ name, service, role: recognise(details), confirms: false, runs: state === 'running' }];
     });
-  const order = inLeavingOrder(leavers);
+  const order = sortInRemovalOrder(leavers);
   return leavers.toSorted((a, b) => order.indexOf(a) - order.indexOf(b));
 }
 
@@ -33,13 +33,13 @@ export function leavingServices(
  * Moves leadership to the remaining members, then stops and removes the containers outside the profile one by one,
  * keeping their volumes. Changes nothing if leadership cannot be moved. @throws StackError
  */
-export async function leave(options: {
+export async function removeLeavingContainers(options: {
   readonly setup: Pick<EngineSetup, 'cli'>;
   readonly project: ComposeProject;
   readonly profile: string | null;
   readonly progress: Progress;
   readonly leaving: readonly LeavingContainer[];
-  readonly mover: Mover;
+  readonly mover: LeadershipMover;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
   const { setup, project, profile, progress, leaving, mover, signal } = options;

@@ -1,16 +1,18 @@
-import { operated } from '../../actions/operated.ts';
+import { loadOperableSystems } from '../../actions/operated.ts';
 import { moveLeadership } from '../../actions/profile/leave-leadership.ts';
-import { movesFor } from '../../actions/profile/leave-moves.ts';
+import { planLeadershipMoves } from '../../actions/profile/leave-moves.ts';
 import { runProfile } from '../../actions/profile/run.ts';
 import { StackError } from '../../base/errors.ts';
-import type { ActionMeans } from '../../systems/kit/types.ts';
-import { readyPlan } from './profile-ready.ts';
+import type { ActionDependencies } from '../../systems/kit/types.ts';
+import { waitForReadyPlan } from './profile-ready.ts';
 import type { Progress } from './progress.ts';
 
 /** Opens the connections needed to change a project's stack. */
-export type OpenMeans = (project: string) => Promise<{ readonly means: ActionMeans; readonly close: () => unknown }>;
+export type OpenActionDependencies = (
+  project: string,
+) => Promise<{ readonly means: ActionDependencies; readonly close: () => unknown }>;
 
-export type Mover = {
+export type LeadershipMover = {
   /** Moves leadership to the `staying` services if they can take over now. Returns the number of moves. @throws StackError */
   move(project: string, staying: ReadonlySet<string>): Promise<number>;
   /** Switches to the profile once the remaining members can take over. @throws StackError with the blocking reason */
@@ -20,25 +22,25 @@ export type Mover = {
 };
 
 /** Two polls are enough for a healthy stack, and an unhealthy stack must not block shutdown. */
-const lookMs = 5_000;
+const pollTimeoutMs = 5_000;
 /** Covers two leases plus the time that the Sentinels wait for a newly started master. */
 const patienceMs = 60_000;
-const settleMs = 15_000;
+const settleTimeoutMs = 15_000;
 
 /** Creates the helper that moves leadership for a command that may be interrupted at any time. */
-export function createMover({
+export function createLeadershipMover({
   openMeans,
   progress,
   signal = new AbortController().signal,
 }: {
-  readonly openMeans: OpenMeans;
+  readonly openMeans: OpenActionDependencies;
   readonly progress: Progress;
   readonly signal?: AbortSignal | undefined;
-}): Mover {
-  let under: Promise<unknown> = Promise.resolve();
+}): LeadershipMover {
+  let inFlight: Promise<unknown> = Promise.resolve();
 
   /** Runs `use` to completion and closes its connections, even if the caller has stopped waiting. */
-  function withMeans<T>(project: string, use: (means: ActionMeans) => Promise<T>): Promise<T> {
+  function withDependencies<T>(project: string, use: (means: ActionDependencies) => Promise<T>): Promise<T> {
     const work = async () => {
       const { means, close } = await openMeans(project);
       try {
@@ -48,34 +50,34 @@ export function createMover({
       }
     };
     const working = work();
-    under = working.catch(() => {}); // the caller receives the error through `working`
+    inFlight = working.catch(() => {}); // the caller receives the error through `working`
     return working;
   }
 
   return {
     move: (project, staying) =>
-      withMeans(project, async (means) => {
-        const systems = await operated();
-        const why = () => {
-          const seen = means.seen();
-          if (seen === null) return 'nothing is seen of it';
-          const { moves, missing } = movesFor(systems, seen, staying);
+      withDependencies(project, async (means) => {
+        const systems = await loadOperableSystems();
+        const findBlocker = () => {
+          const state = means.seen();
+          if (state === null) return 'nothing is seen of it';
+          const { moves, missing } = planLeadershipMoves(systems, state, staying);
           const late = moves.find(({ ready }) => !ready);
           return missing[0] ?? (late === undefined ? null : `${late.to} can't take over from ${late.from} yet`);
         };
         progress.detail('looking who leads');
         await means
-          .until(() => why() === null, { deadlineMs: lookMs, what: 'a look', signal })
+          .until(() => findBlocker() === null, { deadlineMs: pollTimeoutMs, what: 'a look', signal })
           .catch((error: unknown) => {
             if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
-            throw new StackError('precondition', why() ?? error.message, { cause: error });
+            throw new StackError('precondition', findBlocker() ?? error.message, { cause: error });
           });
         return (await moveLeadership({ means, staying, say: progress.note, signal })).length;
       }),
     change: (project, profile) =>
-      withMeans(project, async (means) => {
+      withDependencies(project, async (means) => {
         progress.detail('looking who leads');
-        const plan = await readyPlan(means, profile, { patienceMs, signal, say: progress.note });
+        const plan = await waitForReadyPlan(means, profile, { patienceMs, signal, say: progress.note });
         signal.throwIfAborted();
         if (plan.missing.length > 0) throw new StackError('precondition', plan.missing.join('\n'));
         await runProfile({
@@ -89,8 +91,8 @@ export function createMover({
       }),
     async settled() {
       const { promise: late, resolve } = Promise.withResolvers<void>();
-      const timer = setTimeout(resolve, settleMs);
-      await Promise.race([under, late]);
+      const timer = setTimeout(resolve, settleTimeoutMs);
+      await Promise.race([inFlight, late]);
       clearTimeout(timer);
     },
   };

@@ -3,11 +3,11 @@ import { volumesOf } from '../../actions/profile/roster.ts';
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import {
-  type BaseTree,
   baseImagePackages,
   baseKind,
-  beginTree,
   ensureBaseImage,
+  type RootfsBuild,
+  startRootfsBuild,
 } from '../../engine/compose/base-image.ts';
 import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
@@ -15,18 +15,18 @@ import { buildImages, type ImageState } from '../../engine/compose/images.ts';
 import { preflight } from '../../engine/compose/preflight.ts';
 import { type EngineNetwork, parseNetworks } from '../../engine/compose/preflight-network.ts';
 import { ensureSecrets } from '../../engine/compose/secrets.ts';
-import { createRun, type Run } from '../../engine/run.ts';
+import { createRun, type RunSubprocess } from '../../engine/run.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
 import { readMachine, withSystemPath } from '../../engine/setup/setup-machine.ts';
 import { readStaleRules, removeStaleRules } from '../../engine/stale-rules.ts';
 import { stateDir } from '../../engine/state-dir.ts';
-import { twice } from '../../systems/kit/until.ts';
-import type { Output, Progress } from './progress.ts';
+import { retryOnce } from '../../systems/kit/until.ts';
+import type { Progress, ProgressOutput } from './progress.ts';
 
 /** The context of `up` once the engine is available. */
-export type Prepared = {
+export type UpContext = {
   readonly env: NodeJS.ProcessEnv;
-  readonly stderr: Output;
+  readonly stderr: ProgressOutput;
   readonly signal?: AbortSignal | undefined;
   readonly project: ComposeProject;
   readonly profile: string | null;
@@ -35,16 +35,16 @@ export type Prepared = {
 };
 
 /** A newly started engine binds the ports of the containers it restarts several seconds before it lists them. */
-const proxiedMs = 15_000;
+const proxiedPortTimeoutMs = 15_000;
 
 /** Ensures the secrets exist and runs the preflight checks. Prints any problems; returns false if one blocks the start. */
-export async function check(
-  given: Prepared,
+export async function runUpPreflight(
+  context: UpContext,
   services: readonly ComposeService[],
   willBuild: boolean,
 ): Promise<boolean> {
-  const { project, progress, setup } = given;
-  const containers = await twice(setup.engine.list);
+  const { project, progress, setup } = context;
+  const containers = await retryOnce(setup.engine.list);
   if (containers.some(({ container }) => container.project === project.name && setup.engine.swarm?.has(container.id))) {
     throw new StackError('precondition', `"${project.name}" is a stack of Swarm: add --swarm`);
   }
@@ -52,79 +52,79 @@ export async function check(
     const source = await ensureSecrets({
       file: project.file,
       project: project.name,
-      env: given.env,
+      env: context.env,
       engine: setup.engine,
       given: project.variables,
       containers: containers.filter(({ container }) => container.project === project.name),
       volumes: async () => [...(await volumesOf(setup.cli, project.name)).values()],
     });
-    if (source !== 'kept') progress.note(`passwords ${source}, kept in ${stateDir(given.env, project.name)}`);
+    if (source !== 'kept') progress.note(`passwords ${source}, kept in ${stateDir(context.env, project.name)}`);
   }
   const [networks, info] = await Promise.all([
     networksOf(setup),
     setup.cli(['info', '--format', '{{.DockerRootDir}}']),
   ]);
-  const examine = (there: typeof containers) =>
+  const runChecks = (currentContainers: typeof containers) =>
     preflight({
       project,
-      profile: given.profile,
+      profile: context.profile,
       services,
-      containers: there,
+      containers: currentContainers,
       networks,
       local: setup.engine.local,
       willBuild,
       dataFolder: info.exitCode === 0 ? info.stdout.trim() : null,
       availableBytes: setup.engine.local ? process.availableMemory() : null,
     });
-  let findings = await examine(containers);
-  const deadline = performance.now() + proxiedMs;
+  let findings = await runChecks(containers);
+  const deadline = performance.now() + proxiedPortTimeoutMs;
   while (findings.some(({ proxied }) => proxied) && performance.now() < deadline) {
-    await sleep(500, undefined, { signal: given.signal });
-    findings = await examine(await setup.engine.list());
+    await sleep(500, undefined, { signal: context.signal });
+    findings = await runChecks(await setup.engine.list());
   }
-  if (setup.engine.local) await clearStaleRules(given);
+  if (setup.engine.local) await clearStaleRules(context);
   if (findings.length === 0) {
     progress.done('nothing in the way');
     return true;
   }
   progress.close('failed');
-  for (const { message } of findings) given.stderr.write(`${message}\n`);
+  for (const { message } of findings) context.stderr.write(`${message}\n`);
   return false;
 }
 
 /** Removes stale NAT rules. Failure is only reported: the stack still runs with them, though less well. */
-async function clearStaleRules({ project, progress, setup }: Prepared): Promise<void> {
+async function clearStaleRules({ project, progress, setup }: UpContext): Promise<void> {
   const rules = await readStaleRules(
     setup.run,
     project.file.subnets.map(({ cidr }) => cidr),
   );
   if (rules === null || rules.length === 0) return;
-  const trouble = await removeStaleRules(setup.run, rules);
+  const failure = await removeStaleRules(setup.run, rules);
   const what = `${plural(rules.length, 'address rewriting rule')} of networks that are gone`;
-  progress.note(trouble === null ? `removed ${what}` : `${what} cannot be removed: ${trouble}`);
+  progress.note(failure === null ? `removed ${what}` : `${what} cannot be removed: ${failure}`);
 }
 
 /**
  * Builds the base image's root filesystem while a missing engine is installed: no engine means no images either.
  * Returns null if the tree is not needed or must wait for the engine. Call `end` to clean up.
  */
-export function earlyTree(options: {
+export function prepareBaseTreeEarly(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: ComposeProject;
   readonly progress: Progress;
   readonly signal?: AbortSignal | undefined;
-  readonly run?: Run;
+  readonly run?: RunSubprocess;
 }) {
   const { env, project, progress, signal, run = createRun(withSystemPath(env)) } = options;
   if (!project.own || baseKind(project.variables.PAWS_BASE_IMAGE) !== '') return null;
-  let tree: BaseTree | null = null;
+  let tree: RootfsBuild | null = null;
   return {
     packages: baseImagePackages,
     begin() {
       const line = progress.beside('debian');
       const workFolder = stateDir(env, project.name);
       const { note: say, detail: onDetail } = line;
-      tree = beginTree({ run, machine: readMachine(env), workFolder, say, onDetail, signal });
+      tree = startRootfsBuild({ run, machine: readMachine(env), workFolder, say, onDetail, signal });
       tree.archive.then(
         () => line.done('a minimal Debian for the images'),
         () => line.done(''), // the error is reported where the archive is awaited
@@ -136,13 +136,13 @@ export function earlyTree(options: {
 }
 
 /** Builds the base image, then the images that are missing or stale. */
-export async function build(
-  given: Prepared,
+export async function buildStackImages(
+  context: UpContext,
   compose: Compose,
   images: readonly ImageState[],
-  tree: BaseTree | null,
+  tree: RootfsBuild | null,
 ): Promise<void> {
-  const { project, progress, setup, env, signal } = given;
+  const { project, progress, setup, env, signal } = context;
   progress.step('base');
   const baseImage = await ensureBaseImage({
     wanted: project.variables.PAWS_BASE_IMAGE,
@@ -170,10 +170,10 @@ export async function build(
 }
 
 async function networksOf({ cli }: EngineSetup): Promise<EngineNetwork[]> {
-  const ids = wordsOf((await cli(['network', 'ls', '--quiet'])).stdout);
+  const ids = splitOnWhitespace((await cli(['network', 'ls', '--quiet'])).stdout);
   return parseNetworks((await cli(['network', 'inspect', ...ids])).stdout);
 }
 
-function wordsOf(text: string): string[] {
+function splitOnWhitespace(text: string): string[] {
   return text.split(/\s+/).filter(Boolean);
 }

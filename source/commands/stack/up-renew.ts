@@ -1,29 +1,29 @@
-import { operated } from '../../actions/operated.ts';
+import { loadOperableSystems } from '../../actions/operated.ts';
 import { StackError } from '../../base/errors.ts';
 import { list } from '../../base/format.ts';
 import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';
 import { wouldRecreate } from '../../engine/compose/compose-drift.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
 import { recognise } from '../../systems/find/recognise.ts';
-import { twice } from '../../systems/kit/until.ts';
+import { retryOnce } from '../../systems/kit/until.ts';
 import type { Progress } from './progress.ts';
-import type { Mover } from './up-move.ts';
+import type { LeadershipMover } from './up-move.ts';
 
 /**
  * Prints which running containers Compose will recreate, and moves leadership to unaffected members first. If none can
  * take over, prints a note and continues, because `up` is also used to repair an unhealthy stack.
  */
-export async function leadElsewhere(options: {
+export async function moveLeadersBeforeRecreate(options: {
   readonly compose: Compose;
   readonly setup: Pick<EngineSetup, 'engine'>;
   readonly project: ComposeProject;
   readonly progress: Progress;
-  readonly mover: Mover;
+  readonly mover: LeadershipMover;
   /** The services being started. */
   readonly names: readonly string[];
 }): Promise<void> {
   const { compose, setup, project, progress, mover } = options;
-  const running = (await twice(setup.engine.list)).flatMap((details) => {
+  const running = (await retryOnce(setup.engine.list)).flatMap((details) => {
     const { name, service, state, project: of } = details.container;
     const ours = of === project.name && state === 'running' && service !== null && options.names.includes(service);
     return ours ? [{ name, service, role: recognise(details) }] : [];
@@ -33,16 +33,21 @@ export async function leadElsewhere(options: {
     if (error instanceof StackError) return []; // older Compose versions cannot report this
     throw error;
   });
-  const anew = running.filter(({ name }) => names.includes(name));
-  if (anew.length === 0) return;
-  const told = list(anew.map(({ service }) => service));
-  progress.note(`${told} ${anew.length === 1 ? 'is' : 'are'} made anew: the compose file or the image has changed`);
-  const staying = running.filter((each) => !anew.includes(each));
-  const moving = (await operated()).filter(({ leaving }) => leaving?.move !== undefined);
-  const roles = moving.map(({ system }) => system).filter((role) => anew.some((each) => each.role === role));
-  const alone = roles.filter((role) => !staying.some((each) => each.role === role));
-  if (alone.length > 0) progress.note(`no member of ${list(alone)} stays to lead meanwhile: who writes there waits`);
-  if (alone.length === roles.length) return;
+  const recreated = running.filter(({ name }) => names.includes(name));
+  if (recreated.length === 0) return;
+  const serviceList = list(recreated.map(({ service }) => service));
+  progress.note(
+    `${serviceList} ${recreated.length === 1 ? 'is' : 'are'} made anew: the compose file or the image has changed`,
+  );
+  const staying = running.filter((each) => !recreated.includes(each));
+  const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
+  const roles = movableSystems
+    .map(({ system }) => system)
+    .filter((role) => recreated.some((each) => each.role === role));
+  const rolesWithoutCandidate = roles.filter((role) => !staying.some((each) => each.role === role));
+  if (rolesWithoutCandidate.length > 0)
+    progress.note(`no member of ${list(rolesWithoutCandidate)} stays to lead meanwhile: who writes there waits`);
+  if (rolesWithoutCandidate.length === roles.length) return;
   await mover.move(project.name, new Set(staying.map(({ service }) => service))).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
     progress.note(`leadership does not move first: ${error.message}`);

@@ -1,22 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { byName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import { masker } from '../../engine/compose/masker.ts';
+import { createLogRedactor } from '../../engine/compose/masker.ts';
 import { isOneOff, withReplicaNames } from '../../engine/replicas.ts';
-import { lastLines, type Run } from '../../engine/run.ts';
+import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
-import { type Output, type Progress, type Row, seconds } from './progress.ts';
+import { formatElapsed, type Progress, type ProgressOutput, type ProgressRow } from './progress.ts';
 
 /** A readiness check that goes beyond container health. `lines` lists what is still missing. */
-export type Ready = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
+export type ReadinessCheck = () => Promise<{ readonly done: boolean; readonly lines: readonly string[] }>;
 
 /** Ready means the verdict is ok: leaders elected, replicas streaming, Sentinels agreeing, a test write acknowledged. */
-export async function readiness(monitor: Monitor): ReturnType<Ready> {
+export async function checkReadiness(monitor: Monitor): ReturnType<ReadinessCheck> {
   monitor.start();
   const view = monitor.store.get();
   if (view === null) return { done: false, lines: [] };
@@ -28,14 +28,14 @@ export async function readiness(monitor: Monitor): ReturnType<Ready> {
   return { done: report.verdict.level === 'ok', lines: report.verdict.reasons.map(({ text }) => text) };
 }
 
-export type WaitOptions = {
+export type HealthWaitOptions = {
   readonly engine: Pick<Engine, 'list'>;
-  readonly cli: Run;
+  readonly cli: RunSubprocess;
   readonly project: Pick<ComposeProject, 'name'>;
   readonly services: readonly ComposeService[];
   readonly progress: Progress;
-  readonly stderr: Output;
-  readonly ready?: Ready | undefined;
+  readonly stderr: ProgressOutput;
+  readonly ready?: ReadinessCheck | undefined;
   readonly deadlineMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The polling interval, in ms. */
@@ -43,22 +43,22 @@ export type WaitOptions = {
 };
 
 /** Waits until the stack is ready, showing each service's state. On timeout, prints the reasons and returns false. */
-export async function awaitHealth(options: WaitOptions): Promise<boolean> {
+export async function awaitHealth(options: HealthWaitOptions): Promise<boolean> {
   const { engine, project, services, progress, ready, signal, deadlineMs = 180_000, intervalMs = 400 } = options;
-  const began = performance.now();
-  const late = () => performance.now() - began > deadlineMs;
+  const startedAt = performance.now();
+  const hasTimedOut = () => performance.now() - startedAt > deadlineMs;
   progress.step('health');
   for (;;) {
     signal?.throwIfAborted();
-    const seen = await listed(engine);
-    if (seen instanceof StackError) {
-      if (late()) throw seen;
-      progress.detail(seen.message);
+    const listing = await tryListContainers(engine);
+    if (listing instanceof StackError) {
+      if (hasTimedOut()) throw listing;
+      progress.detail(listing.message);
       await sleep(intervalMs, undefined, signal === undefined ? {} : { signal });
       continue;
     }
-    const containers = containersOf(seen, project.name);
-    const rows = services.flatMap((service) => rowsOf(service, containers));
+    const containers = projectContainersOf(listing, project.name);
+    const rows = services.flatMap((service) => serviceRowsOf(service, containers));
     const good = rows.filter(({ tone }) => tone === 'good').length;
     const { done, lines } = ready === undefined ? { done: good === rows.length, lines: [] } : await ready();
     progress.rows(rows);
@@ -67,10 +67,12 @@ export async function awaitHealth(options: WaitOptions): Promise<boolean> {
       progress.done(ready === undefined ? `${good} of ${rows.length} healthy` : 'the stack is ok');
       return true;
     }
-    if (late()) {
+    if (hasTimedOut()) {
       progress.close('failed');
-      options.stderr.write(`not healthy after ${seconds(deadlineMs)}\n${lines.map((line) => `  ${line}\n`).join('')}`);
-      await explain(options, rows, containers);
+      options.stderr.write(
+        `not healthy after ${formatElapsed(deadlineMs)}\n${lines.map((line) => `  ${line}\n`).join('')}`,
+      );
+      await printUnhealthyLogs(options, rows, containers);
       return false;
     }
     await sleep(intervalMs, undefined, signal === undefined ? {} : { signal });
@@ -78,7 +80,9 @@ export async function awaitHealth(options: WaitOptions): Promise<boolean> {
 }
 
 /** Returns a failed listing's error instead of throwing: an engine under load may time out once and then respond. */
-async function listed(engine: WaitOptions['engine']): Promise<readonly ContainerDetails[] | StackError> {
+async function tryListContainers(
+  engine: HealthWaitOptions['engine'],
+): Promise<readonly ContainerDetails[] | StackError> {
   try {
     return await engine.list();
   } catch (error) {
@@ -88,20 +92,20 @@ async function listed(engine: WaitOptions['engine']): Promise<readonly Container
 }
 
 /** Returns the containers of a project's services, with replica names filled in. */
-export const containersOf = (all: readonly ContainerDetails[], project: string): readonly ContainerDetails[] =>
+export const projectContainersOf = (all: readonly ContainerDetails[], project: string): readonly ContainerDetails[] =>
   withReplicaNames(all.filter(({ container, labels }) => container.project === project && !isOneOff(labels)));
 
 /** Returns one row per replica of a scaled service, or one row for any other service. */
-function rowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly Row[] {
+function serviceRowsOf(service: ComposeService, containers: readonly ContainerDetails[]): readonly ProgressRow[] {
   const replicas = containers.filter(
     ({ container }) => container.service === service.name && container.replica !== undefined,
   );
-  if (replicas.length === 0) return [rowOf(service, containers)];
-  return replicas.map((replica) => rowOf(service, [replica])).sort(byName);
+  if (replicas.length === 0) return [serviceRowOf(service, containers)];
+  return replicas.map((replica) => serviceRowOf(service, [replica])).sort(byName);
 }
 
 /** Returns a service's progress row, with a state such as `healthy`, `starting`, `exited (1)` or `missing`. */
-export function rowOf(service: ComposeService, containers: readonly ContainerDetails[]): Row {
+export function serviceRowOf(service: ComposeService, containers: readonly ContainerDetails[]): ProgressRow {
   const container = containers.find((each) => each.container.service === service.name)?.container;
   const name = container?.replica ?? service.name;
   if (container === undefined) return { name, state: 'missing', tone: 'bad' };
@@ -113,9 +117,9 @@ export function rowOf(service: ComposeService, containers: readonly ContainerDet
 }
 
 /** Prints the last log lines of each unhealthy container, with its secrets redacted. */
-async function explain(
-  { cli, stderr }: WaitOptions,
-  rows: readonly Row[],
+async function printUnhealthyLogs(
+  { cli, stderr }: HealthWaitOptions,
+  rows: readonly ProgressRow[],
   containers: readonly ContainerDetails[],
 ): Promise<void> {
   for (const { name, state } of rows.filter(({ tone }) => tone !== 'good')) {
@@ -124,7 +128,7 @@ async function explain(
     if (details === undefined) continue;
     const log = await cli(['logs', '--tail', '5', details.container.id], { timeoutMs: 5_000 });
     const text = lastLines({ stdout: `${log.stdout}\n${log.stderr}`.trim(), stderr: '' }, 5);
-    const mask = masker(details.env);
-    for (const line of text.split('\n').filter(Boolean)) stderr.write(`  ${mask(plain(line))}\n`);
+    const mask = createLogRedactor(details.env);
+    for (const line of text.split('\n').filter(Boolean)) stderr.write(`  ${mask(sanitizeLine(line))}\n`);
   }
 }

@@ -1,24 +1,24 @@
 import { StackError } from '../../base/errors.ts';
 import { plural } from '../../base/format.ts';
 import { displayName } from '../../base/replicas.ts';
-import { type Compose, composeOf, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
+import { type Compose, createComposeRunner, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
 import { type ComposeService, profilesOf, servicesOf } from '../../engine/compose/compose-file.ts';
 import { requireProfile } from '../../engine/compose/compose-roster.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
-import { imageStates, removeReplaced } from '../../engine/compose/images.ts';
+import { imageStates, pruneReplacedImages } from '../../engine/compose/images.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import { withReplicaNames } from '../../engine/replicas.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
-import { twice } from '../../systems/kit/until.ts';
+import { retryOnce } from '../../systems/kit/until.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { createProgress, type Output, type Progress } from './progress.ts';
-import { leave, leavingServices } from './up-leave.ts';
-import { createMover, type Mover, type OpenMeans } from './up-move.ts';
-import { openNeeded } from './up-needed.ts';
-import { build, check, earlyTree, type Prepared } from './up-prepare.ts';
-import { leadElsewhere } from './up-renew.ts';
-import { awaitHealth, containersOf, type Ready } from './up-wait.ts';
+import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
+import { findLeavingContainers, removeLeavingContainers } from './up-leave.ts';
+import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './up-move.ts';
+import { createExtraServiceFinder } from './up-needed.ts';
+import { buildStackImages, prepareBaseTreeEarly, runUpPreflight, type UpContext } from './up-prepare.ts';
+import { moveLeadersBeforeRecreate } from './up-renew.ts';
+import { awaitHealth, projectContainersOf, type ReadinessCheck } from './up-wait.ts';
 
 export type UpOptions = {
   /** Null means `full` for the shipped stack, and no profile for a custom Compose file. */
@@ -31,19 +31,19 @@ export type UpOptions = {
   /** Also start Prometheus. */
   readonly observe?: boolean;
   readonly env: NodeJS.ProcessEnv;
-  readonly stderr: Output;
+  readonly stderr: ProgressOutput;
   readonly color: boolean;
   /** Aborted by Ctrl+C. The command then ends within a second, and the next `up` resumes the work. */
   readonly signal?: AbortSignal | undefined;
   /** Decides when the stack is ready. Default: when every container is healthy. */
-  readonly ready?: Ready | undefined;
+  readonly ready?: ReadinessCheck | undefined;
   /** How long to wait for readiness, in ms. */
   readonly deadlineMs?: number | undefined;
   /** Opens the dependencies needed to move leadership to the remaining members. */
-  readonly openMeans: OpenMeans;
+  readonly openMeans: OpenActionDependencies;
   /** Overrides for tests. */
   readonly connect?: typeof connectEngine;
-  readonly run?: Run;
+  readonly run?: RunSubprocess;
 };
 
 /**
@@ -62,16 +62,16 @@ export async function up(options: UpOptions): Promise<number> {
     );
   }
   const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
-  const mover = createMover({ ...options, progress });
+  const mover = createLeadershipMover({ ...options, progress });
   let engine: EngineSetup | null = null;
-  const early = earlyTree({ ...options, project, progress });
+  const early = prepareBaseTreeEarly({ ...options, project, progress });
   try {
     return await untilAborted(options.signal, async () => {
-      engine = await setUp(options, progress, early);
-      const given = { ...options, project, profile, progress, mover, early, setup: engine };
-      const code = await bringUp(given);
+      engine = await setUpEngine(options, progress, early);
+      const context = { ...options, project, profile, progress, mover, early, setup: engine };
+      const code = await bringUp(context);
       if (code !== 0 || !options.observe) return code;
-      return (await (await import('./up-observe.ts')).observe(given)) ? 0 : 1;
+      return (await (await import('./up-observe.ts')).startObservability(context)) ? 0 : 1;
     });
   } catch (error) {
     progress.close('failed');
@@ -80,7 +80,7 @@ export async function up(options: UpOptions): Promise<number> {
       options.stderr.write('interrupted; what runs keeps running, and `paws-top up` goes on from here\n');
       return 130;
     }
-    if (!(error instanceof StackError) || !failures.has(error.kind)) throw error;
+    if (!(error instanceof StackError) || !stackFailureKinds.has(error.kind)) throw error;
     options.stderr.write(`${error.message}\n`);
     return 1;
   } finally {
@@ -90,9 +90,9 @@ export async function up(options: UpOptions): Promise<number> {
   }
 }
 /** Error kinds that indicate a problem with the stack rather than with the invocation. They exit with 1. */
-const failures = new Set(['precondition', 'rejected', 'timeout']);
+const stackFailureKinds = new Set(['precondition', 'rejected', 'timeout']);
 
-async function setUp(options: UpOptions, progress: Progress, early: Early): Promise<EngineSetup> {
+async function setUpEngine(options: UpOptions, progress: Progress, early: EarlyBaseTree): Promise<EngineSetup> {
   progress.step('engine');
   const setup = await ensureEngine({
     ...options,
@@ -105,59 +105,66 @@ async function setUp(options: UpOptions, progress: Progress, early: Early): Prom
   return setup;
 }
 
-type Early = ReturnType<typeof earlyTree>;
-type Given = Prepared & Pick<UpOptions, 'ready' | 'deadlineMs'> & { readonly mover: Mover; readonly early: Early };
+type EarlyBaseTree = ReturnType<typeof prepareBaseTreeEarly>;
+type BringUpContext = UpContext &
+  Pick<UpOptions, 'ready' | 'deadlineMs'> & { readonly mover: LeadershipMover; readonly early: EarlyBaseTree };
 
-async function bringUp(given: Given): Promise<number> {
-  const { project, profile, progress, setup, signal } = given;
+async function bringUp(context: BringUpContext): Promise<number> {
+  const { project, profile, progress, setup, signal } = context;
   const services = servicesOf(project.file, profile);
   progress.step('check');
   const images = project.own ? await imageStates({ project, services, cli: setup.cli }) : [];
   const outdated = images.filter(({ state }) => state !== 'current');
-  if (!(await check(given, services, outdated.length > 0))) return 1;
+  if (!(await runUpPreflight(context, services, outdated.length > 0))) return 1;
 
   // Create the Compose runner after the secrets, because it refers to their file.
   const { command } = setup.compose;
   const composeWith = (profiles: readonly string[]) =>
-    composeOf(setup.run, { command, project, env: given.env, profiles });
+    createComposeRunner(setup.run, { command, project, env: context.env, profiles });
   const compose = composeWith(profile === null ? [] : [profile]);
-  if (outdated.length > 0) await build(given, compose, outdated, given.early?.tree() ?? null);
-  const beside = await openNeeded(given, services);
-  const everybody = composeWith(profilesOf(project.file));
-  const summoned = (await beside?.before()) ?? [];
-  await start(given, summoned.length === 0 ? compose : everybody, services, summoned);
-  const more = (await beside?.after()) ?? [];
-  if (more.length > 0) await start(given, everybody, services, [...summoned, ...more]);
-  const waiting = { ...given, engine: setup.engine, cli: setup.cli, services };
-  const leaving = leavingServices(project, services, await twice(setup.engine.list));
+  if (outdated.length > 0) await buildStackImages(context, compose, outdated, context.early?.tree() ?? null);
+  const extraServiceFinder = await createExtraServiceFinder(context, services);
+  const composeAllProfiles = composeWith(profilesOf(project.file));
+  const temporaryServices = (await extraServiceFinder?.before()) ?? [];
+  await startServices(
+    context,
+    temporaryServices.length === 0 ? compose : composeAllProfiles,
+    services,
+    temporaryServices,
+  );
+  const laterServices = (await extraServiceFinder?.after()) ?? [];
+  if (laterServices.length > 0)
+    await startServices(context, composeAllProfiles, services, [...temporaryServices, ...laterServices]);
+  const waitOptions = { ...context, engine: setup.engine, cli: setup.cli, services };
+  const leaving = findLeavingContainers(project, services, await retryOnce(setup.engine.list));
   if (leaving.length > 0) {
     // `ready` checks all containers, so skip it until the extra ones are removed. An unhealthy stack can then shrink
     // too.
-    if (!(await awaitHealth({ ...waiting, ready: undefined }))) return 1;
-    await leave({ ...given, leaving });
+    if (!(await awaitHealth({ ...waitOptions, ready: undefined }))) return 1;
+    await removeLeavingContainers({ ...context, leaving });
   }
-  if (!(await awaitHealth(waiting))) return 1;
-  if (outdated.length > 0) await removeReplaced(setup.cli, signal);
+  if (!(await awaitHealth(waitOptions))) return 1;
+  if (outdated.length > 0) await pruneReplacedImages(setup.cli, signal);
   const amount = await countContainers(
-    given,
+    context,
     services.map(({ name }) => name),
   );
-  given.stderr.write(`${project.name}${profile === null ? '' : ` (${profile})`} is up: ${amount}\n`);
+  context.stderr.write(`${project.name}${profile === null ? '' : ` (${profile})`} is up: ${amount}\n`);
   return 0;
 }
 
 /** Starts the profile's services and the temporary ones in `summoned`. */
-async function start(
-  given: Given,
+async function startServices(
+  context: BringUpContext,
   compose: Compose,
   services: readonly ComposeService[],
-  summoned: readonly string[],
+  temporaryServices: readonly string[],
 ): Promise<void> {
-  const { project, progress, setup, signal } = given;
+  const { project, progress, setup, signal } = context;
   progress.step('start');
-  const names = [...new Set([...services.map(({ name }) => name), ...summoned])];
+  const names = [...new Set([...services.map(({ name }) => name), ...temporaryServices])];
   // Also resume paused containers that will be removed, because they may be leaders.
-  const paused = withReplicaNames(await twice(setup.engine.list)).filter(
+  const paused = withReplicaNames(await retryOnce(setup.engine.list)).filter(
     ({ container }) => container.project === project.name && container.state === 'paused',
   );
   if (paused.length > 0) {
@@ -167,25 +174,25 @@ async function start(
       'resuming',
     );
   }
-  await leadElsewhere({ ...given, compose, names });
+  await moveLeadersBeforeRecreate({ ...context, compose, names });
   // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.
-  const own = project.own ? ['--no-build', '--remove-orphans'] : [];
+  const shippedStackFlags = project.own ? ['--no-build', '--remove-orphans'] : [];
   // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.
-  const named = summoned.length === 0 ? [] : names;
-  await startContainers(compose, ['up', '--detach', ...own, ...named], {
+  const named = temporaryServices.length === 0 ? [] : names;
+  await startContainers(compose, ['up', '--detach', ...shippedStackFlags, ...named], {
     project: project.name,
-    deadlineMs: startDeadlineMs,
+    deadlineMs: startTimeoutMs,
     signal,
     onDetail: progress.detail,
   });
-  progress.done(await countContainers(given, names));
+  progress.done(await countContainers(context, names));
 }
 
 /** Returns text such as `4 containers`. A scaled service counts once per replica, which may be zero. */
-async function countContainers({ project, setup }: Given, services: readonly string[]): Promise<string> {
-  const containers = containersOf(await twice(setup.engine.list), project.name);
+async function countContainers({ project, setup }: BringUpContext, services: readonly string[]): Promise<string> {
+  const containers = projectContainersOf(await retryOnce(setup.engine.list), project.name);
   return plural(containers.filter(({ container }) => services.includes(container.service ?? '')).length, 'container');
 }
 
 /** Long, because a custom Compose file may have images to pull or build first. */
-const startDeadlineMs = 3_600_000;
+const startTimeoutMs = 3_600_000;

@@ -1,11 +1,11 @@
-import { dumped } from '../../actions/operated.ts';
+import { loadDumpOperations } from '../../actions/operated.ts';
 import { StackError } from '../../base/errors.ts';
 import { openComposeProject } from '../../engine/compose/compose.ts';
-import { whichCluster } from '../../stack/clusters.ts';
+import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
-import type { ActionMeans } from '../../systems/kit/types.ts';
-import { openActionMeans } from '../action-means.ts';
-import type { CommandMeans } from '../command-means.ts';
+import type { ActionDependencies } from '../../systems/kit/types.ts';
+import { openActionDependencies } from '../action-means.ts';
+import type { CommandDependencies } from '../command-means.ts';
 import { untilAborted } from '../until-aborted.ts';
 
 /**
@@ -13,22 +13,25 @@ import { untilAborted } from '../until-aborted.ts';
  * exit code of `use`; if interrupted, prints the reason and returns 130. @throws StackError `usage`, `no-engine`
  */
 export async function withProject(
-  given: CommandMeans,
+  context: CommandDependencies,
   signal: AbortSignal,
-  use: (means: ActionMeans) => Promise<number>,
+  use: (means: ActionDependencies) => Promise<number>,
 ): Promise<number> {
   let close: () => unknown = () => {};
   try {
-    const opened = await untilAborted(signal, async () => openMeans(given, await projectOf(given)));
+    const opened = await untilAborted(signal, async () =>
+      openProjectDependencies(context, await resolveProjectName(context)),
+    );
     close = opened.close;
-    const seen = opened.means.seen();
-    if (seen !== null) requireValidFiles(seen.snapshot);
-    const several = seen === null ? null : whichCluster(seen.report, [(await dumped()).system]);
-    if (several !== null) throw new StackError('precondition', several);
+    const state = opened.means.seen();
+    if (state !== null) requireValidFiles(state.snapshot);
+    const ambiguity =
+      state === null ? null : ambiguousClusterMessage(state.report, [(await loadDumpOperations()).system]);
+    if (ambiguity !== null) throw new StackError('precondition', ambiguity);
     return await use(opened.means);
   } catch (error) {
     if (!signal.aborted) throw error;
-    given.stderr.write(`${error instanceof StackError ? error.message : 'interrupted'}\n`);
+    context.stderr.write(`${error instanceof StackError ? error.message : 'interrupted'}\n`);
     return 130;
   } finally {
     await close();
@@ -36,9 +39,12 @@ export async function withProject(
 }
 
 /** Opens a project's action dependencies, after polling its members once. @throws StackError `no-engine` */
-export function openMeans(given: CommandMeans, project: string): ReturnType<typeof openActionMeans> {
-  const { flags, env, program } = given;
-  return openActionMeans({
+export function openProjectDependencies(
+  context: CommandDependencies,
+  project: string,
+): ReturnType<typeof openActionDependencies> {
+  const { flags, env, program } = context;
+  return openActionDependencies({
     host: flags.host ?? null,
     env,
     project,
@@ -46,7 +52,7 @@ export function openMeans(given: CommandMeans, project: string): ReturnType<type
     composeFile: flags.composeFile ?? null,
     program,
     openWatch: async () => {
-      const watch = await given.openWatch(project);
+      const watch = await context.openWatch(project);
       await watch.refresh();
       return watch;
     },
@@ -54,7 +60,7 @@ export function openMeans(given: CommandMeans, project: string): ReturnType<type
 }
 
 /** Returns the project named by flags or environment, else the monitored stack (the one with the most members). */
-export async function projectOf({ flags, env, openWatch }: CommandMeans): Promise<string> {
+export async function resolveProjectName({ flags, env, openWatch }: CommandDependencies): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {
     return (await openComposeProject({ project: null, composeFile: flags.composeFile, env })).name;

@@ -1,20 +1,20 @@
 import * as format from '../../base/format.ts';
-import type { System } from '../../base/topology.ts';
-import { amountOf, clustersIn } from '../../stack/clusters.ts';
-import { labelOf } from '../../stack/container-rules.ts';
-import { hostTolerance } from '../../stack/hosts.ts';
+import type { SystemName } from '../../base/topology.ts';
+import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
+import { containerLabelOf } from '../../stack/container-rules.ts';
+import { describeHostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { StatusPart } from '../../systems/kit/status.ts';
+import type { StatusTableSpec } from '../../systems/kit/status.ts';
 import type { System as Listed } from '../../systems/system.ts';
-import { type Reports, systems } from '../../systems/systems.ts';
+import { type ReportsBySystem, systems } from '../../systems/systems.ts';
 import {
   cell,
-  finish,
   heading,
+  joinBlocks,
   levelColours,
   paint,
-  right,
+  rightCell,
   type TextOptions,
   table,
   wrap,
@@ -25,7 +25,7 @@ import {
  * most `width` wide (minimum 40), with no trailing spaces and no final newline. Each member's data is on one line, for
  * grep.
  */
-export async function statusText(report: Report, options: TextOptions): Promise<string> {
+export async function formatStatusReport(report: Report, options: TextOptions): Promise<string> {
   const width = Math.max(40, options.width);
   const opts = { ...options, width };
   const parts = await Promise.all(
@@ -38,16 +38,16 @@ export async function statusText(report: Report, options: TextOptions): Promise<
     ...parts.filter((lines) => lines.length > 0),
     ...(report.containers.length === 0 ? [] : [containerLines(report.containers, opts)]),
   ];
-  return finish(blocks, options);
+  return joinBlocks(blocks, options);
 }
 
 async function systemLines(
-  name: System,
+  name: SystemName,
   cluster: string,
-  report: Reports[System],
+  report: ReportsBySystem[SystemName],
   opts: TextOptions,
 ): Promise<string[]> {
-  const { facts, columns, cells }: StatusPart = await systems[name].status();
+  const { facts, columns, cells }: StatusTableSpec = await systems[name].status();
   const rows = report.members.map((row) => cells(row, report));
   return [
     heading([name, cluster].filter(Boolean).join(' '), report.verdict, facts(report), opts),
@@ -59,16 +59,16 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
   const { level, reasons } = report.verdict;
   const canLose = systemNames.flatMap((system) =>
     clustersIn(report, system).flatMap(({ name, report: part }) => {
-      const many = (systems[system] as Listed).canLose?.(part);
-      return many === undefined ? [] : [`${[system, name].filter(Boolean).join(' ')} ${many}`];
+      const tolerance = (systems[system] as Listed).canLose?.(part);
+      return tolerance === undefined ? [] : [`${[system, name].filter(Boolean).join(' ')} ${tolerance}`];
     }),
   );
-  const hosts = hostTolerance(report);
-  const where = [report.stack, report.profile ?? '', amountOf(report)];
+  const hosts = describeHostTolerance(report);
+  const titleParts = [report.stack, report.profile ?? '', describeStackSize(report)];
   const verdict = paint(level.toUpperCase(), levelColours[level], color);
-  const place = where.filter((part) => part !== '').join(' · ');
+  const title = titleParts.filter((part) => part !== '').join(' · ');
   return [
-    `${verdict}  ${format.clip(place, width - level.length - 2)}`,
+    `${verdict}  ${format.clip(title, width - level.length - 2)}`,
     ...(canLose.length === 0 ? [] : [format.clip(`  can lose  ${canLose.join(' · ')}`, width)]),
     ...(hosts === null ? [] : [format.clip(`  ${hosts}`, width)]),
     ...reasons.flatMap((reason) => {
@@ -90,27 +90,27 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
         ...(hasHosts ? ['HOST'] : []),
         'STATE',
         'HEALTH',
-        right('CPU%'),
-        right('MEM'),
-        right('LIMIT'),
-        right('NET/s'),
-        right('UP'),
+        rightCell('CPU%'),
+        rightCell('MEM'),
+        rightCell('LIMIT'),
+        rightCell('NET/s'),
+        rightCell('UP'),
         'NOTE',
       ],
       containers.map((row) => {
         const net =
           row.receivedBytesPerSecond === null ? null : row.receivedBytesPerSecond + (row.sentBytesPerSecond ?? 0);
-        const odd = row.state !== 'running' || row.health === 'unhealthy';
+        const isAbnormal = row.state !== 'running' || row.health === 'unhealthy';
         return [
-          cell(labelOf(row)),
-          ...(hasHosts ? [cell(format.plain(row.host ?? format.none))] : []),
-          cell(row.state, odd ? 'red' : undefined),
+          cell(containerLabelOf(row)),
+          ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.none))] : []),
+          cell(row.state, isAbnormal ? 'red' : undefined),
           cell(row.health === 'none' ? format.none : row.health, row.health === 'unhealthy' ? 'red' : undefined),
-          right(format.percent(row.cpuPercent)),
-          right(format.bytes(row.memoryBytes)),
-          right(format.bytes(row.memoryLimitBytes)),
-          right(format.bytes(net)),
-          right(format.age(row.uptimeMs)),
+          rightCell(format.percent(row.cpuPercent)),
+          rightCell(format.bytes(row.memoryBytes)),
+          rightCell(format.bytes(row.memoryLimitBytes)),
+          rightCell(format.bytes(net)),
+          rightCell(format.age(row.uptimeMs)),
           cell(
             row.state === 'running'
               ? row.restarts > 0

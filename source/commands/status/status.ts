@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { distance } from '../../base/patience.ts';
+import { latencyMultiplier } from '../../base/patience.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { report as assess } from '../../stack/assess.ts';
 import type { Level, Report } from '../../stack/report.ts';
 import { bySystem } from '../../systems/by-system.ts';
-import type { Members } from '../../systems/systems.ts';
+import type { MembersBySystem } from '../../systems/systems.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
-import { statusText } from './status-text.ts';
+import { formatStatusReport } from './status-text.ts';
 
 /** `status` uses the exit codes of a monitoring plugin. */
 const exitCodes: Record<Level, number> = { ok: 0, degraded: 1, down: 2, unknown: 3 };
@@ -25,33 +25,36 @@ export type StatusOptions = ReportOptions & {
 
 /** Prints one report and returns the exit code of its verdict. */
 export async function status({ monitor, waitMs, ...options }: StatusOptions): Promise<number> {
-  const report = waitMs === null ? await once(monitor) : await untilOk(monitor, waitMs);
+  const report = waitMs === null ? await sampleReport(monitor) : await waitForOkReport(monitor, waitMs);
   await monitor.stop();
   return printReport(report, options);
 }
 
 /** Prints an existing report and returns the exit code of its verdict. */
 export async function printReport(report: Report, { json, write, ...options }: ReportOptions): Promise<number> {
-  await write(json ? `${JSON.stringify(report, null, 2)}\n` : `${await statusText(report, options)}\n`);
+  await write(json ? `${JSON.stringify(report, null, 2)}\n` : `${await formatStatusReport(report, options)}\n`);
   return exitCodes[report.verdict.level];
 }
 
 /** Polls twice, a moment apart, because rates (CPU, transactions) need two samples. */
-async function once(monitor: Monitor): Promise<Report> {
+async function sampleReport(monitor: Monitor): Promise<Report> {
   await monitor.refresh();
-  if (latest(monitor).verdict.level !== 'unknown') {
-    await Promise.all([sleep(ratesMs), monitor.prove()]);
+  if (latestReport(monitor).verdict.level !== 'unknown') {
+    await Promise.all([sleep(rateSampleMs), monitor.prove()]);
     // Do not wait again for members that already timed out.
-    await Promise.race([monitor.refresh(), sleep(againMs * distance(), undefined, { ref: false })]);
+    await Promise.race([
+      monitor.refresh(),
+      sleep(secondPollTimeoutMs * latencyMultiplier(), undefined, { ref: false }),
+    ]);
   }
-  return latest(monitor);
+  return latestReport(monitor);
 }
 
-const ratesMs = 250;
-const againMs = 900;
+const rateSampleMs = 250;
+const secondPollTimeoutMs = 900;
 
 /** Resolves with the first report that is ok after a test write, or with the latest report on timeout. */
-async function untilOk(monitor: Monitor, waitMs: number): Promise<Report> {
+async function waitForOkReport(monitor: Monitor, waitMs: number): Promise<Report> {
   const deadline = performance.now() + waitMs;
   const isOk = (): boolean => monitor.store.get()?.report.verdict.level === 'ok';
   // Waiting does not correct a mistake in the user's file.
@@ -69,18 +72,18 @@ async function untilOk(monitor: Monitor, waitMs: number): Promise<Report> {
 
   monitor.start();
   await waitForOk(waitMs);
-  if (!isOk()) return monitor.store.get()?.report ?? unanswered(waitMs);
+  if (!isOk()) return monitor.store.get()?.report ?? engineTimeoutReport(waitMs);
   // A failed test write keeps the verdict from being ok until another one succeeds.
   for (await monitor.prove(); !isOk() && performance.now() < deadline; await monitor.prove()) {
     await waitForOk(Math.min(retryMs, deadline - performance.now()));
   }
-  return latest(monitor);
+  return latestReport(monitor);
 }
 
 const retryMs = 1_000;
 
 /** Builds the report for an engine that accepts the connection but never responds: a timeout, with nothing known. */
-function unanswered(waitMs: number): Report {
+function engineTimeoutReport(waitMs: number): Report {
   const at = Date.now();
   const message = `the engine has not answered within ${waitMs / 1_000} s`;
   const problem = { kind: 'timeout', message, cause: null, tookMs: waitMs } as const;
@@ -92,11 +95,11 @@ function unanswered(waitMs: number): Report {
     stack: '',
     profile: null,
     containers: [],
-    ...bySystem<Members>(() => null),
+    ...bySystem<MembersBySystem>(() => null),
   });
 }
 
-function latest(monitor: Monitor): Report {
+function latestReport(monitor: Monitor): Report {
   const view = monitor.store.get();
   if (view === null) throw new Error('a refreshed monitor has a view');
   return view.report;

@@ -2,53 +2,54 @@ import { volumesOf } from '../../actions/profile/roster.ts';
 import { StackError } from '../../base/errors.ts';
 import { list, plural } from '../../base/format.ts';
 import { removeSecrets } from '../../engine/compose/secrets.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
-import { until } from '../../systems/kit/until.ts';
-import { type Ground, hasLabel, listing, onSwarm, placeLabels, type SwarmOptions } from './nodes.ts';
+import { pollUntil } from '../../systems/kit/until.ts';
+import { hasLabel, placementLabels, runOnSwarm, type SwarmContext, type SwarmOptions, stackListArgs } from './nodes.ts';
 
 /** `down --swarm`: removes the stack. A volume can only be removed through the engine of its own node. */
 export const down = (options: SwarmOptions & { readonly volumes: boolean }): Promise<number> =>
-  onSwarm(options, async (ground) => {
-    const { project, progress, manager, connected } = ground;
-    if (options.volumes) requireAllNodes(ground);
+  runOnSwarm(options, async (context) => {
+    const { project, progress, manager, connected } = context;
+    if (options.volumes) requireAllNodes(context);
     progress.step('down');
-    const services = await manager.docker(...listing('service', project.name));
-    const left = async (): Promise<number> => {
-      const containers = connected.map(({ docker }) => docker(...listing('container', project.name), '--all'));
-      return (await Promise.all([manager.docker(...listing('network', project.name)), ...containers])).flat().length;
+    const services = await manager.docker(...stackListArgs('service', project.name));
+    const countRemaining = async (): Promise<number> => {
+      const containers = connected.map(({ docker }) => docker(...stackListArgs('container', project.name), '--all'));
+      return (await Promise.all([manager.docker(...stackListArgs('network', project.name)), ...containers])).flat()
+        .length;
     };
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
     // Wait for the tasks to end. Until then volumes are in use, and a new deployment would reuse a network being
     // removed.
-    await until(async () => ((await left()) === 0 ? true : null), {
+    await pollUntil(async () => ((await countRemaining()) === 0 ? true : null), {
       everyMs: 1_000,
       deadlineMs: 120_000,
       what: 'the tasks to end',
     });
-    const data = options.volumes ? `, ${plural(await removeData(options, ground), 'volume')}` : '; volumes stay';
+    const data = options.volumes ? `, ${plural(await removeData(options, context), 'volume')}` : '; volumes stay';
     progress.done(`removed ${plural(services.length, 'service')}${data}`);
     return 0;
   });
 
 /** Requires a connection to every node with data, because removing the data on only some nodes breaks the cluster. */
-function requireAllNodes({ nodes, connected }: Ground): void {
-  const unnamed = nodes.filter(
+function requireAllNodes({ nodes, connected }: SwarmContext): void {
+  const unconnected = nodes.filter(
     (node) =>
-      placeLabels.some((label) => hasLabel(node, label)) &&
+      placementLabels.some((label) => hasLabel(node, label)) &&
       !connected.some(({ engine }) => engine.node?.id === node.ID),
   );
-  if (unnamed.length === 0) return;
+  if (unconnected.length === 0) return;
   throw new StackError(
     'precondition',
-    `there is data on ${list(unnamed.map(nodeName))} too: give a --host for each node`,
+    `there is data on ${list(unconnected.map(nodeName))} too: give a --host for each node`,
   );
 }
 
-async function removeData({ env }: SwarmOptions, { project, manager, connected }: Ground): Promise<number> {
+async function removeData({ env }: SwarmOptions, { project, manager, connected }: SwarmContext): Promise<number> {
   let removed = 0;
   for (const { docker } of connected) {
-    const volumes = await docker(...listing('volume', project.name));
+    const volumes = await docker(...stackListArgs('volume', project.name));
     if (volumes.length > 0) await docker('volume', 'rm', ...volumes);
     removed += volumes.length;
   }
@@ -58,9 +59,9 @@ async function removeData({ env }: SwarmOptions, { project, manager, connected }
 }
 
 /** Stops a plain `down` on a Swarm stack: it would find nothing and delete the passwords. @throws StackError `rejected` */
-export async function refuseStack(cli: Run, name: string, withVolumes: boolean): Promise<void> {
+export async function rejectSwarmStack(cli: RunSubprocess, name: string, withVolumes: boolean): Promise<void> {
   for (const kind of ['service', 'container', ...(withVolumes ? ['volume'] : [])]) {
-    if ((await cli(listing(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
+    if ((await cli(stackListArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
       throw new StackError('rejected', `"${name}" is a stack of Swarm: add --swarm`);
     }
   }

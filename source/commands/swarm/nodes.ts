@@ -1,9 +1,9 @@
 import { StackError } from '../../base/errors.ts';
 import { type ComposeProject, openComposeProject, requireSuccess } from '../../engine/compose/compose.ts';
 import { connectEngine } from '../../engine/connect.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import { engineTools } from '../../engine/setup/setup.ts';
-import type { Node } from '../../engine/swarm/manager.ts';
+import type { SwarmNode } from '../../engine/swarm/manager.ts';
 import type { Engine } from '../../engine/types.ts';
 import { createProgress, type Progress } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
@@ -12,42 +12,45 @@ import { untilAborted } from '../until-aborted.ts';
 export type SwarmOptions = Pick<UpOptions, 'project' | 'composeFile' | 'host' | 'env' | 'stderr' | 'color' | 'signal'>;
 
 /** A swarm node whose engine was specified and is connected. */
-export type Connected = {
+export type ConnectedNode = {
   readonly engine: Engine;
-  readonly cli: Run;
+  readonly cli: RunSubprocess;
   /** Runs a docker command on this node and returns its output lines. @throws StackError `rejected` */
   readonly docker: (...argv: readonly string[]) => Promise<string[]>;
 };
 
-export type Ground = {
+export type SwarmContext = {
   readonly project: ComposeProject;
   readonly progress: Progress;
   /** The engine that represents the whole swarm. */
   readonly engine: Engine;
-  readonly manager: Connected;
-  readonly connected: readonly Connected[];
-  readonly nodes: readonly Node[];
+  readonly manager: ConnectedNode;
+  readonly connected: readonly ConnectedNode[];
+  readonly nodes: readonly SwarmNode[];
 };
 
 /** The node labels that swarm.yaml uses to pin the first, second and third member of each system. */
-export const placeLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
-export const hasLabel = ({ Spec }: Node, label: string): boolean => Spec.Labels?.[label] === 'true';
+export const placementLabels = ['paws-top.1', 'paws-top.2', 'paws-top.3'] as const;
+export const hasLabel = ({ Spec }: SwarmNode, label: string): boolean => Spec.Labels?.[label] === 'true';
 
 /** Returns the docker arguments that list a stack's services, volumes or networks. */
-export const listing = (kind: string, stack: string): string[] => [
+export const stackListArgs = (kind: string, stack: string): string[] => [
   ...[kind, 'ls', '--quiet', '--filter'],
   `label=com.docker.stack.namespace=${stack}`,
 ];
 
 /** Runs a command on the swarm and returns its exit code. Throws the same errors as `up`. */
-export async function onSwarm(options: SwarmOptions, work: (ground: Ground) => Promise<number>): Promise<number> {
+export async function runOnSwarm(
+  options: SwarmOptions,
+  work: (context: SwarmContext) => Promise<number>,
+): Promise<number> {
   const { env, stderr, signal, color } = options;
   if (options.composeFile !== null) {
     throw new StackError('usage', '--swarm is for the shipped stack: deploy your own with docker stack deploy');
   }
   const project = await openComposeProject(options);
   const progress = createProgress({ output: stderr, env, color });
-  const connect = (engine: Engine): Connected => {
+  const connect = (engine: Engine): ConnectedNode => {
     const { cli } = engineTools(engine, { env });
     const docker = async (...argv: readonly string[]) =>
       requireSuccess(await cli(argv, { signal, timeoutMs: 600_000 }), `docker ${argv.slice(0, 2).join(' ')}`)
@@ -68,7 +71,7 @@ export async function onSwarm(options: SwarmOptions, work: (ground: Ground) => P
         );
       }
       const ids = await manager.docker('node', 'ls', '--quiet');
-      const nodes: Node[] = JSON.parse((await manager.docker('node', 'inspect', ...ids)).join(''));
+      const nodes: SwarmNode[] = JSON.parse((await manager.docker('node', 'inspect', ...ids)).join(''));
       return work({ project, progress, engine, manager, connected, nodes });
     });
   } catch (error) {

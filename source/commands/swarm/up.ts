@@ -3,19 +3,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
 import { list, plural } from '../../base/format.ts';
-import { composeOf, requireSuccess } from '../../engine/compose/compose.ts';
+import { createComposeRunner, requireSuccess } from '../../engine/compose/compose.ts';
 import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { imageStates } from '../../engine/compose/images.ts';
 import { ensureSecrets, secretsFile } from '../../engine/compose/secrets.ts';
 import { readEnvFile } from '../../engine/env-file.ts';
 import { ensureEngine } from '../../engine/setup/setup.ts';
-import type { Node } from '../../engine/swarm/manager.ts';
+import type { SwarmNode } from '../../engine/swarm/manager.ts';
 import { isTask } from '../../engine/swarm/slots.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
 import type { UpOptions } from '../stack/up.ts';
-import { build } from '../stack/up-prepare.ts';
+import { buildStackImages } from '../stack/up-prepare.ts';
 import { awaitHealth } from '../stack/up-wait.ts';
-import { type Ground, hasLabel, listing, onSwarm, placeLabels } from './nodes.ts';
+import { hasLabel, placementLabels, runOnSwarm, type SwarmContext, stackListArgs } from './nodes.ts';
 
 const profile = 'full';
 
@@ -24,12 +24,12 @@ export function up(options: UpOptions): Promise<number> {
   if ((options.profile ?? profile) !== profile) throw new StackError('usage', `--swarm has one profile: ${profile}`);
   if (options.observe)
     throw new StackError('usage', '--observe needs Compose; for a swarm there is `paws-top metrics`');
-  return onSwarm(options, async (ground) => {
-    const { project, progress, manager } = ground;
-    const secrets = await secretsOf(options, ground);
-    const images = await imagesOf(options, ground);
-    await spread(images, ground);
-    await place(images, ground);
+  return runOnSwarm(options, async (context) => {
+    const { project, progress, manager } = context;
+    const secrets = await loadSecrets(options, context);
+    const images = await ensureImages(options, context);
+    await distributeImages(images, context);
+    await assignPlacementLabels(images, context);
     progress.step('deploy');
     const file = join(project.folder, 'swarm.yaml');
     const ids = images.map(({ name, id }) => [`PAWS_${name.replace(/^.*\/|:.*$/g, '').toUpperCase()}_IMAGE`, id]);
@@ -41,13 +41,13 @@ export function up(options: UpOptions): Promise<number> {
     );
     const services = servicesOf(project.file, profile);
     progress.done(plural(services.length, 'service'));
-    if (!(await awaitHealth({ ...options, ...ground, cli: manager.cli, services }))) return 1;
+    if (!(await awaitHealth({ ...options, ...context, cli: manager.cli, services }))) return 1;
     options.stderr.write(`${project.name} is up: ${services.length} tasks\n`);
     return 0;
   });
 }
 
-async function secretsOf({ env }: UpOptions, { project, engine, manager }: Ground): Promise<object> {
+async function loadSecrets({ env }: UpOptions, { project, engine, manager }: SwarmContext): Promise<object> {
   const { name, file, variables: given } = project;
   const containers = (await engine.list()).filter(({ container }) => container.project === name);
   if (!containers.every(isTask)) {
@@ -63,7 +63,7 @@ async function secretsOf({ env }: UpOptions, { project, engine, manager }: Groun
     engine: manager.engine,
     given,
     containers,
-    volumes: () => manager.docker(...listing('volume', name)),
+    volumes: () => manager.docker(...stackListArgs('volume', name)),
   });
   return file.requiredVariables.every((one) => one in given) ? {} : readEnvFile(secretsFile(env, name), env);
 }
@@ -71,44 +71,52 @@ async function secretsOf({ env }: UpOptions, { project, engine, manager }: Groun
 type Images = readonly { readonly name: string; readonly id: string }[];
 
 /** Returns the images on the manager, after building any that are missing or stale. */
-async function imagesOf(options: UpOptions, { project, progress, manager }: Ground): Promise<Images> {
+async function ensureImages(options: UpOptions, { project, progress, manager }: SwarmContext): Promise<Images> {
   const images = await imageStates({ project, services: servicesOf(project.file, profile), cli: manager.cli });
   const outdated = images.filter(({ state }) => state !== 'current');
   if (outdated.length > 0) {
     const setup = await ensureEngine({ ...options, say: progress.note, connect: async () => manager.engine });
-    const compose = composeOf(setup.run, { ...setup.compose, project, env: options.env, profiles: [profile] });
-    await build({ ...options, project, profile, progress, setup }, compose, outdated, null);
+    const compose = createComposeRunner(setup.run, {
+      ...setup.compose,
+      project,
+      env: options.env,
+      profiles: [profile],
+    });
+    await buildStackImages({ ...options, project, profile, progress, setup }, compose, outdated, null);
   }
   const ids = await manager.docker('image', 'inspect', '--format', '{{.Id}}', ...images.map(({ name }) => name));
   return images.map(({ name }, index) => ({ name, id: ids[index] ?? name }));
 }
 
 /** Copies missing images to each connected node through this machine, because the nodes share no registry. */
-async function spread(images: Images, { manager, connected, progress }: Ground): Promise<void> {
+async function distributeImages(images: Images, { manager, connected, progress }: SwarmContext): Promise<void> {
   for (const { docker, engine } of connected) {
-    const there = await docker('image', 'ls', '--quiet', '--no-trunc');
-    const lacking = images.flatMap(({ name, id }) => (there.includes(id) ? [] : name));
-    if (lacking.length === 0) continue;
+    const presentIds = await docker('image', 'ls', '--quiet', '--no-trunc');
+    const missing = images.flatMap(({ name, id }) => (presentIds.includes(id) ? [] : name));
+    if (missing.length === 0) continue;
     progress.step('copy');
     const folder = await mkdtemp(join(tmpdir(), 'paws-top-images-'));
     try {
-      await manager.docker('image', 'save', '--output', join(folder, 'images.tar'), ...lacking);
+      await manager.docker('image', 'save', '--output', join(folder, 'images.tar'), ...missing);
       await docker('image', 'load', '--input', join(folder, 'images.tar'));
     } finally {
       await rm(folder, { recursive: true });
     }
-    progress.done(`${plural(lacking.length, 'image')} to ${engine.machine.name}`);
+    progress.done(`${plural(missing.length, 'image')} to ${engine.machine.name}`);
   }
 }
 
 /** Existing labels stay with their data. A new label goes to the node with the fewest, preferring connected nodes. */
-async function place(images: Images, { nodes, manager, connected, progress }: Ground): Promise<void> {
+async function assignPlacementLabels(
+  images: Images,
+  { nodes, manager, connected, progress }: SwarmContext,
+): Promise<void> {
   progress.step('nodes');
-  const rank = ({ ID }: Node): number =>
+  const rank = ({ ID }: SwarmNode): number =>
     connected.findIndex(({ engine }) => engine.node?.id === ID) + 1 || nodes.length + 1;
-  const places = placeLabels.map((label) => nodes.find((node) => hasLabel(node, label)));
-  const load = (node: Node): number => places.filter((one) => one === node).length;
-  for (const [index, label] of placeLabels.entries()) {
+  const places = placementLabels.map((label) => nodes.find((node) => hasLabel(node, label)));
+  const load = (node: SwarmNode): number => places.filter((one) => one === node).length;
+  for (const [index, label] of placementLabels.entries()) {
     if (places[index] !== undefined) continue;
     const [best] = nodes
       .filter(({ Spec, Status }) => Spec.Availability === 'active' && Status.State === 'ready')
@@ -117,10 +125,10 @@ async function place(images: Images, { nodes, manager, connected, progress }: Gr
     await manager.docker('node', 'update', '--label-add', `${label}=true`, best.ID);
     places[index] = best;
   }
-  const unasked = nodes.filter((node) => load(node) > 0 && rank(node) > nodes.length).map(nodeName);
-  if (unasked.length > 0) {
+  const unconnected = nodes.filter((node) => load(node) > 0 && rank(node) > nodes.length).map(nodeName);
+  if (unconnected.length > 0) {
     progress.note(
-      `${list(unasked)} must have the manager's ${images.length} images; a --host for each node has them copied`,
+      `${list(unconnected)} must have the manager's ${images.length} images; a --host for each node has them copied`,
     );
   }
   progress.done(places.map((node) => node && nodeName(node)).join(', '));

@@ -1,14 +1,14 @@
 import { systemNames } from '../../systems/by-system.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import type { Runtime } from '../../systems/kit/sessions.ts';
+import type { ClientRuntime } from '../../systems/kit/sessions.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isFailing } from './judge.ts';
 
 /** An application that recovers at least this long after its databases has a problem of its own. */
-const lateMs = 2_000;
+const slowRecoveryMs = 2_000;
 
-const programs: readonly (readonly [RegExp, Runtime])[] = [
+const runtimeByProgram: readonly (readonly [RegExp, ClientRuntime])[] = [
   [/^(node|nodejs|next-server|bun|deno)$/, 'node'],
   [/^(python[\d.]*|gunicorn:?|uvicorn|uwsgi|celery)$/, 'python'],
   [/^java$/, 'java'],
@@ -16,31 +16,31 @@ const programs: readonly (readonly [RegExp, Runtime])[] = [
 ];
 
 /** Infers the runtime from a process name like `node (pid 812)`. A container's name does not reveal its runtime. */
-function runtimeOf(client: string): Runtime {
+function runtimeOf(client: string): ClientRuntime {
   const program = /^(\S+) \(pid \d+\)$/.exec(client)?.[1] ?? '';
-  return programs.find(([pattern]) => pattern.test(program))?.[1] ?? 'unknown';
+  return runtimeByProgram.find(([pattern]) => pattern.test(program))?.[1] ?? 'unknown';
 }
 
 /** Adds the known remedies for the observed client problems to the report, for each system that was measured. */
-export async function withCures(report: DrillReport): Promise<DrillReport> {
+export async function withRemedies(report: DrillReport): Promise<DrillReport> {
   const { apps = [], stranded = [] } = report;
   const failing = apps.filter((app) => isFailing(app) && app.excused === undefined);
-  const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= lateMs);
+  const late = apps.filter((app) => failing.includes(app) || (app.ownMs ?? 0) >= slowRecoveryMs);
   if (late.length + stranded.length === 0) return report;
   const measured = systemNames.filter((name) => report.systems.some(({ system }) => system === name));
   const each = measured.map(async (name) => {
     const { clients }: System = systems[name];
-    const own = stranded.filter(({ system }) => system === name);
-    const seen = {
-      stranded: own.length > 0 || failing.length > 0,
-      late: late.length > 0 || own.some(({ writes }) => writes === undefined),
+    const systemStranded = stranded.filter(({ system }) => system === name);
+    const symptoms = {
+      stranded: systemStranded.length > 0 || failing.length > 0,
+      late: late.length > 0 || systemStranded.some(({ writes }) => writes === undefined),
       hangs: late.some(({ why }) => /^(no answer|not done) within/.test(why ?? '')),
     };
-    const runtimes = own.map(({ client }) => runtimeOf(client));
+    const runtimes = systemStranded.map(({ client }) => runtimeOf(client));
     // Only an application's URL is known, so a slow one that is not a stranded client may use any runtime.
-    if (late.length > own.length) runtimes.push('unknown');
-    return ((await clients?.())?.cures ?? []).flatMap(({ runtimes: meant, ...cure }) =>
-      seen[cure.of] && (meant?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [cure] : [],
+    if (late.length > systemStranded.length) runtimes.push('unknown');
+    return ((await clients?.())?.cures ?? []).flatMap(({ runtimes: meant, ...remedy }) =>
+      symptoms[remedy.of] && (meant?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [remedy] : [],
     );
   });
   const cures = (await Promise.all(each)).flat();

@@ -1,34 +1,34 @@
 import type { App } from '../../base/app.ts';
 import { memberAt } from '../../base/members.ts';
 import type { Engine } from '../../engine/types.ts';
-import type { Probed } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../stack/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { publishedEndpoint } from '../../systems/find/endpoints.ts';
-import type { Seen } from '../../systems/kit/drills/types.ts';
-import { askApp } from './app.ts';
+import type { StackState } from '../../systems/kit/drills/types.ts';
+import { checkApp } from './app.ts';
 
 /** Conventional health check paths, with the front page as a fallback. */
-const paths = ['/health', '/healthz', '/'];
+const healthPaths = ['/health', '/healthz', '/'];
 /** Many applications return 200 whenever they are running, and report their databases' health only in the body. */
-const wellWords = ['ok', 'UP', 'pass', 'healthy'].map((word) => `"status":"${word}"`);
-const deadlineMs = 1_000;
+const healthyBodyMarkers = ['ok', 'UP', 'pass', 'healthy'].map((status) => `"status":"${status}"`);
+const requestTimeoutMs = 1_000;
 
 /** Discovers unconfigured applications: containers that connect to a member and answer a GET on a published port. */
-export async function findApps({ snapshot }: Seen, engine: Engine): Promise<readonly App[]> {
+export async function findApps({ snapshot }: StackState, engine: Engine): Promise<readonly App[]> {
   const clients = new Set(
     snapshot.containers.flatMap(({ id, role }) => (role === null || role === 'backend' ? [id] : [])),
   );
   const isMember = (address: string): boolean =>
-    systemNames.some((name) => memberAt<Probed<unknown>>(snapshot[name] ?? [], address) !== null);
+    systemNames.some((name) => memberAt<ProbedMember<unknown>>(snapshot[name] ?? [], address) !== null);
   const each = (await engine.list()).map(async (details): Promise<readonly App[]> => {
     const { container, pid, ports } = details;
     if (!clients.has(container.id) || pid === null) return [];
-    const ways = await Promise.all(ports.map(({ port }) => publishedEndpoint(engine, details, port)));
-    const published = ways.filter((way) => way !== null);
+    const endpoints = await Promise.all(ports.map(({ port }) => publishedEndpoint(engine, details, port)));
+    const published = endpoints.filter((endpoint) => endpoint !== null);
     if (published.length === 0) return [];
     if (!(await engine.peers({ id: container.id, pid })).some(isMember)) return [];
     const found = await Promise.all(
-      published.map(({ host, port }) => answering(`http://${withBrackets(host)}:${port}`)),
+      published.map(({ host, port }) => findHealthUrl(`http://${withBrackets(host)}:${port}`)),
     );
     return found.flatMap((app) => app ?? []);
   });
@@ -37,15 +37,15 @@ export async function findApps({ snapshot }: Seen, engine: Engine): Promise<read
 
 const withBrackets = (host: string): string => (host.includes(':') ? `[${host}]` : host);
 
-async function answering(origin: string): Promise<App | null> {
-  for (const path of paths) {
+async function findHealthUrl(origin: string): Promise<App | null> {
+  for (const path of healthPaths) {
     const app = { url: `${origin}${path}`, found: true } as const;
     let body = '';
-    const why = await askApp(app, deadlineMs, (said) => {
-      body = said;
+    const failure = await checkApp(app, requestTimeoutMs, (responseBody) => {
+      body = responseBody;
     });
-    const text = wellWords.find((words) => body.includes(words));
-    if (why === null) return text === undefined ? app : { ...app, text };
+    const text = healthyBodyMarkers.find((marker) => body.includes(marker));
+    if (failure === null) return text === undefined ? app : { ...app, text };
   }
   return null;
 }

@@ -1,6 +1,6 @@
 import { none } from '../../base/format.ts';
 import type { AppResult, DrillReport } from '../../systems/kit/drills/types.ts';
-import { seconds } from '../words.ts';
+import { formatDrillDuration } from '../words.ts';
 
 /** Whether the application was failing when the drill ended. Older reports lack `failingSinceMs`. */
 export const isFailing = ({ backMs, failingSinceMs }: AppResult): boolean =>
@@ -10,7 +10,7 @@ const isAtFault = (app: AppResult): boolean => isFailing(app) && app.excused ===
 
 /** Returns the reasons why an application fails the drill, as sentences. Empty if it does not fail the drill. */
 export const appFailures = (app: AppResult): readonly string[] => [
-  ...(isAtFault(app) ? [appWords(app)] : []),
+  ...(isAtFault(app) ? [describeAppResult(app)] : []),
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
 
@@ -22,10 +22,10 @@ export function withApps(report: DrillReport, apps: readonly AppResult[]): Drill
   if (apps.length === 0) return report;
   const failing = apps.filter(isFailing);
   if (failing.length === 0 || report.verdict === 'not-run')
-    return { ...report, apps, why: [report.why, ...apps.map(appWords)].join(' ') };
+    return { ...report, apps, why: [report.why, ...apps.map(describeAppResult)].join(' ') };
   const verdict = report.verdict === 'failed' || failing.some(isAtFault) ? 'failed' : 'inconclusive';
-  const reasons = [...failing.filter(isAtFault).map(appWords), report.why];
-  const excused = failing.filter((app) => !isAtFault(app)).map(appWords);
+  const reasons = [...failing.filter(isAtFault).map(describeAppResult), report.why];
+  const excused = failing.filter((app) => !isAtFault(app)).map(describeAppResult);
   return { ...report, apps, verdict, why: [...reasons, ...excused].join(' ') };
 }
 
@@ -35,24 +35,29 @@ const excuses = {
 } as const;
 
 /** Returns a sentence such as `http://… answered again after 34.2 s, 12.3 s after its databases took writes.` */
-export function appWords(result: AppResult): string {
+export function describeAppResult(result: AppResult): string {
   const { app, outageMs, backMs, ownMs, why, failingSinceMs, excused } = result;
   if (isFailing(result)) {
-    const since = `since ${seconds(failingSinceMs ?? null)} after the fault`;
+    const since = `since ${formatDrillDuration(failingSinceMs ?? null)} after the fault`;
     const notBack = excused === undefined ? 'has not come back' : `fails ${since}`;
-    const state = backMs === null ? notBack : `came back after ${seconds(backMs)}, but fails again ${since}`;
+    const state =
+      backMs === null ? notBack : `came back after ${formatDrillDuration(backMs)}, but fails again ${since}`;
     return `${app} ${state}${why === null ? '' : ` (${why})`}.${excused === undefined ? '' : ` ${excuses[excused]}`}`;
   }
-  if (backMs === 0) return `${app} went on answering (longest gap ${seconds(outageMs)}).`;
-  const own =
-    ownMs === null ? '' : ownMs < 100 ? ', with its databases' : `, ${seconds(ownMs)} after its databases took writes`;
-  return `${app} answered again after ${seconds(backMs)}${own}.`;
+  if (backMs === 0) return `${app} went on answering (longest gap ${formatDrillDuration(outageMs)}).`;
+  const databaseComparison =
+    ownMs === null
+      ? ''
+      : ownMs < 100
+        ? ', with its databases'
+        : `, ${formatDrillDuration(ownMs)} after its databases took writes`;
+  return `${app} answered again after ${formatDrillDuration(backMs)}${databaseComparison}.`;
 }
 
 /** Formats the "back after" table cell. */
-export const backAfter = ({ backMs, excused }: AppResult): string =>
-  backMs !== null ? seconds(backMs) : excused === undefined ? 'never' : none;
+export const formatAppRecovery = ({ backMs, excused }: AppResult): string =>
+  backMs !== null ? formatDrillDuration(backMs) : excused === undefined ? 'never' : none;
 
 /** Formats each remedy with its source. */
-export const cureWords = ({ cures = [] }: DrillReport): readonly string[] =>
+export const formatRemedies = ({ cures = [] }: DrillReport): readonly string[] =>
   cures.map(({ text, source }) => `${text} See ${source}`);

@@ -2,41 +2,41 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { App } from '../../base/app.ts';
 import type { AppResult } from '../../systems/kit/drills/types.ts';
 import { median } from '../words.ts';
-import { type AskApp, askApp, nameOf } from './app.ts';
+import { type CheckApp, checkApp, redactedAppName } from './app.ts';
 
 /** Requests are sent ten times per second, without waiting for earlier ones. */
-const everyMs = 100;
-const deadlineMs = 1_000;
+const probeIntervalMs = 100;
+const requestTimeoutMs = 1_000;
 /** Commands can be slow to start, so they get a longer timeout and run one at a time. */
-const commandDeadlineMs = 5_000;
+const commandTimeoutMs = 5_000;
 /** Gaps between successful responses up to this long are normal. A longer gap is an outage. */
-const lateMs = 1_000;
+const outageThresholdMs = 1_000;
 
-export type Answer = { readonly at: number; readonly endedAt: number; readonly why: string | null };
+export type AppCheckSample = { readonly at: number; readonly endedAt: number; readonly why: string | null };
 
 /** Health-checks an application repeatedly until stopped. Times are monotonic ms. */
-export function probeApp(app: App, ask: AskApp = askApp) {
-  const answers: Answer[] = [];
+export function probeApp(app: App, check: CheckApp = checkApp) {
+  const answers: AppCheckSample[] = [];
   const stopping = new AbortController();
   const { signal } = stopping;
   const isCommand = 'command' in app;
-  const once = async (): Promise<void> => {
+  const checkOnce = async (): Promise<void> => {
     const at = performance.now();
-    const why = await ask(app, isCommand ? commandDeadlineMs : deadlineMs);
+    const why = await check(app, isCommand ? commandTimeoutMs : requestTimeoutMs);
     if (!signal.aborted) answers.push({ at, endedAt: performance.now(), why });
   };
-  const asking = async (): Promise<void> => {
+  const checkLoop = async (): Promise<void> => {
     while (!signal.aborted) {
-      const asked = once();
-      if (isCommand) await asked;
-      await sleep(everyMs, undefined, { signal }).catch(() => {});
+      const pending = checkOnce();
+      if (isCommand) await pending;
+      await sleep(probeIntervalMs, undefined, { signal }).catch(() => {});
     }
   };
-  void asking();
+  void checkLoop();
   return {
-    name: nameOf(app),
+    name: redactedAppName(app),
     isFound: 'found' in app,
-    answers: (): readonly Answer[] => answers,
+    answers: (): readonly AppCheckSample[] => answers,
     /** Returns the failure reason of the latest check, or null if it succeeded. */
     trouble: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers)?.why ?? null)),
     stop: () => stopping.abort(),
@@ -45,18 +45,21 @@ export function probeApp(app: App, ask: AskApp = askApp) {
 export type AppProbe = ReturnType<typeof probeApp>;
 
 /** An application that is still down this long after its databases recovered will not recover on its own. */
-const mostBackMs = 60_000;
+const maxRecoveryMs = 60_000;
 
 /** Waits until all applications are healthy, for at most a minute. */
-export async function appsBack(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
-  const until = performance.now() + mostBackMs;
-  while (!signal.aborted && performance.now() < until && probes.some((probe) => probe.trouble() !== null)) {
-    await sleep(everyMs, undefined, { signal }).catch(() => {});
+export async function waitForAppRecovery(probes: readonly AppProbe[], signal: AbortSignal): Promise<void> {
+  const deadline = performance.now() + maxRecoveryMs;
+  while (!signal.aborted && performance.now() < deadline && probes.some((probe) => probe.trouble() !== null)) {
+    await sleep(probeIntervalMs, undefined, { signal }).catch(() => {});
   }
 }
 
-const latest = (answers: readonly Answer[]): Answer | undefined =>
-  answers.reduce<Answer | undefined>((last, one) => (last === undefined || one.at >= last.at ? one : last), undefined);
+const latest = (answers: readonly AppCheckSample[]): AppCheckSample | undefined =>
+  answers.reduce<AppCheckSample | undefined>(
+    (last, one) => (last === undefined || one.at >= last.at ? one : last),
+    undefined,
+  );
 
 /** Monotonic ms. */
 export type Interval = { readonly start: number; readonly end: number };
@@ -74,7 +77,7 @@ type DrillTimes = {
 };
 
 /** Measures an application's longest downtime, its recovery time, and whether it is still failing at the end. */
-export function appResult({ name, answers }: Pick<AppProbe, 'name' | 'answers'>, times: DrillTimes): AppResult {
+export function measureApp({ name, answers }: Pick<AppProbe, 'name' | 'answers'>, times: DrillTimes): AppResult {
   const { injectedAt, writableAt, databaseOutages = [], isStopped = false } = times;
   const all = answers().toSorted((a, b) => a.endedAt - b.endedAt);
   const good = all.filter(({ why }) => why === null);
@@ -83,24 +86,25 @@ export function appResult({ name, answers }: Pick<AppProbe, 'name' | 'answers'>,
     return start === undefined || end < injectedAt ? [] : [{ start, end }];
   });
   const tail = { start: good.at(-1)?.endedAt ?? injectedAt, end: all.at(-1)?.endedAt ?? injectedAt };
-  const isFailing = good.length === 0 || lengthOf(tail) >= lateMs;
-  const took = good.map((one) => one.endedAt - one.at);
+  const isFailing = good.length === 0 || lengthOf(tail) >= outageThresholdMs;
+  const durations = good.map((one) => one.endedAt - one.at);
   // A slow command's own duration always separates two responses, so it does not count as an outage.
-  const usualMs = median(took) ?? 0;
-  const last = gaps.findLast((gap) => lengthOf(gap) > lateMs + usualMs);
-  const hasFigures = !isFailing || last !== undefined;
-  const during = (gap: Interval) => databaseOutages.filter(({ start, end }) => start < gap.end && end > gap.start);
+  const medianMs = median(durations) ?? 0;
+  const last = gaps.findLast((gap) => lengthOf(gap) > outageThresholdMs + medianMs);
+  const hasMetrics = !isFailing || last !== undefined;
+  const outagesDuring = (gap: Interval) =>
+    databaseOutages.filter(({ start, end }) => start < gap.end && end > gap.start);
   const ownMs = (gap: Interval, since: number): number =>
-    Math.max(0, gap.end - Math.max(since, ...during(gap).map(({ end }) => end)));
-  const withDatabase = during(tail).length > 0 && uncoveredMs(tail, during(tail)) < recoveryGraceMs;
+    Math.max(0, gap.end - Math.max(since, ...outagesDuring(gap).map(({ end }) => end)));
+  const withDatabase = outagesDuring(tail).length > 0 && uncoveredMs(tail, outagesDuring(tail)) < recoveryGraceMs;
   const excused = isStopped ? 'stopped' : withDatabase ? 'database' : null;
   return {
     app: name,
     requests: all.length,
     failed: all.length - good.length,
-    slowestMs: took.length === 0 ? null : Math.round(longest(took)),
-    outageMs: hasFigures && gaps.length > 0 ? Math.round(longest(gaps.map(lengthOf))) : null,
-    backMs: hasFigures ? Math.round((last?.end ?? injectedAt) - injectedAt) : null,
+    slowestMs: durations.length === 0 ? null : Math.round(longest(durations)),
+    outageMs: hasMetrics && gaps.length > 0 ? Math.round(longest(gaps.map(lengthOf))) : null,
+    backMs: hasMetrics ? Math.round((last?.end ?? injectedAt) - injectedAt) : null,
     ownMs: last === undefined || writableAt === null ? null : Math.round(ownMs(last, writableAt)),
     why: all.findLast(({ why }) => why !== null)?.why ?? null,
     ...(isFailing ? { failingSinceMs: Math.max(0, Math.round(tail.start - injectedAt)) } : {}),

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
 import type { Access, Engine } from '../../engine/types.ts';
-import { createHolding, type Located } from '../../monitor/clients/holding.ts';
-import { burstMs, burstPauseMs, createSightings, isFollowing } from '../../monitor/clients/sightings.ts';
-import type { Stranded } from '../../stack/snapshot.ts';
-import { strandedKey, strandedWords } from '../../stack/stranded.ts';
+import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/holding.ts';
+import { burstMs, burstPauseMs, createSightings, isConnectedToLeader } from '../../monitor/clients/sightings.ts';
+import type { StrandedClient } from '../../stack/snapshot.ts';
+import { describeStrandedClients, strandedKey } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { DrillReport, Seen } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, StackState } from '../../systems/kit/drills/types.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { isFailing } from './judge.ts';
@@ -14,9 +14,9 @@ import { isFailing } from './judge.ts';
 /** A client that simply tries each member in turn has found the new leader within this time. */
 const graceMs = 2_500;
 /** A drill ends as soon as the old leader is back. Clients that know no other member need this long to reconnect to it. */
-const redialMs = 1_000;
+const reconnectMs = 1_000;
 
-type Means = {
+type StrandedClientDependencies = {
   readonly engine: Engine;
   readonly survey: () => Promise<readonly Access[]>;
   /** The member connections from before the fault. */
@@ -26,10 +26,10 @@ type Means = {
 };
 
 /** Adds to the report the clients still connected to a former leader. If they cannot be inspected, notes that instead. */
-export async function withStranded(
+export async function withStrandedClients(
   report: DrillReport,
-  after: Seen | null,
-  { engine, survey, ways, signal, note }: Means,
+  after: StackState | null,
+  { engine, survey, ways, signal, note }: StrandedClientDependencies,
 ): Promise<DrillReport> {
   const moved = report.systems.flatMap(({ system: measured, leaderBefore: from, leaderAfter: to }) => {
     const system = systemNames.find((name) => name === measured && (systems[name] as System).hasMoved !== undefined);
@@ -37,18 +37,21 @@ export async function withStranded(
   });
   if (after === null || moved.length === 0) return report;
   try {
-    const redialled = signal.aborted ? null : sleep(redialMs);
-    const holding = createHolding();
-    const ground = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
-    await redialled;
-    const locate = () => holding.locate(moved, ground);
+    const reconnectDelay = signal.aborted ? null : sleep(reconnectMs);
+    const holding = createStrandedClientFinder();
+    const context = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
+    await reconnectDelay;
+    const locate = () => holding.locate(moved, context);
     // Rapid sampling is cheap only on a local engine, and worth the wait only if an application is still failing.
     const isWorthBurst = engine.local && report.apps?.some(isFailing) === true;
-    const [lasting, brief] = await Promise.all([connected(locate), isWorthBurst ? redialling(locate, signal) : []]);
-    const still = [...new Map([...brief, ...lasting].map((one) => [strandedKey(one), one])).values()];
-    if (still.length === 0) return report;
-    const stranded = await holding.withWrites(still, ground);
-    return { ...report, stranded, why: `${report.why} ${strandedWords(stranded).join('. ')}.` };
+    const [lasting, brief] = await Promise.all([
+      findStillConnected(locate),
+      isWorthBurst ? findReconnecting(locate, signal) : [],
+    ]);
+    const strandedClients = [...new Map([...brief, ...lasting].map((one) => [strandedKey(one), one])).values()];
+    if (strandedClients.length === 0) return report;
+    const stranded = await holding.withWrites(strandedClients, context);
+    return { ...report, stranded, why: `${report.why} ${describeStrandedClients(stranded).join('. ')}.` };
   } catch (error) {
     note('paws-top', `whom clients are connected to is not known: ${toProblem(error).message}`);
     return report;
@@ -56,7 +59,7 @@ export async function withStranded(
 }
 
 /** Returns the clients that are connected to a former leader both now and after the grace period. */
-async function connected(locate: () => Promise<Located>): Promise<readonly Stranded[]> {
+async function findStillConnected(locate: () => Promise<LocatedClients>): Promise<readonly StrandedClient[]> {
   const first = (await locate()).stranded.map(strandedKey);
   if (first.length === 0) return [];
   await sleep(graceMs);
@@ -67,16 +70,19 @@ async function connected(locate: () => Promise<Located>): Promise<readonly Stran
 const minSightings = 4;
 
 /** Returns the clients that repeatedly make short-lived connections to a former leader. */
-async function redialling(locate: () => Promise<Located>, signal: AbortSignal): Promise<readonly Stranded[]> {
+async function findReconnecting(
+  locate: () => Promise<LocatedClients>,
+  signal: AbortSignal,
+): Promise<readonly StrandedClient[]> {
   const sightings = createSightings(minSightings);
   const start = performance.now();
-  let found: readonly Stranded[] = [];
+  let found: readonly StrandedClient[] = [];
   const bursts = (): number => (sightings.unconfirmed().length > 0 ? 4 : found.length === 0 ? 2 : 1);
   const isOver = (): boolean => performance.now() - start >= bursts() * burstMs;
   while (!signal.aborted && !isOver()) {
     const located = await locate();
     found = [...found, ...sightings.add(located, performance.now())].filter(
-      (one) => !isFollowing(one, located.following),
+      (one) => !isConnectedToLeader(one, located.following),
     );
     await sleep(burstPauseMs());
   }

@@ -1,15 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../base/errors.ts';
 import type { Access, Engine } from '../../engine/types.ts';
-import { deadlineMs } from '../../systems/kit/drills/durations.ts';
+import { watchdogDelayMs } from '../../systems/kit/drills/durations.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillPlan, Fault, Ground, Ledger, Seen, Target } from '../../systems/kit/drills/types.ts';
-import { type InjectionWatch, monotonicOf, watchInjection } from '../clock.ts';
-import type { Safety } from '../journal/safety.ts';
-import type { Recorder } from '../recorder.ts';
+import type {
+  DrillContext,
+  DrillPlan,
+  DrillTarget,
+  Fault,
+  Ledger,
+  StackState,
+} from '../../systems/kit/drills/types.ts';
+import { type InjectionWatch, toMonotonicMs, watchInjection } from '../clock.ts';
+import type { DrillSafetyNet } from '../journal/safety.ts';
+import type { DrillRecorder } from '../recorder.ts';
 import { leaderOf, leavesOldPrimary } from '../recovery.ts';
-import { requestCalled, requestsOver } from '../requests.ts';
-import { hostCutBy } from './fault-host.ts';
+import { bindRequestFaults, findRequestFault } from '../requests.ts';
+import { partitionedHostOf } from './fault-host.ts';
 import { changesNetwork } from './fault-network.ts';
 import { type PreparedFault, prepareFault } from './faults.ts';
 
@@ -17,67 +24,68 @@ import { type PreparedFault, prepareFault } from './faults.ts';
  * Injects all faults of the plan, writing each to the journal first. `mends` is true if there is something to undo.
  * @throws StackError after undoing as much as possible; faults that could not be undone stay in the journal
  */
-export async function breakThings(options: {
+export async function injectFaults(options: {
   readonly plan: DrillPlan;
-  readonly ground: Ground;
+  readonly ground: DrillContext;
   readonly access: readonly Access[];
   readonly ledgers: readonly Ledger[];
-  readonly safety: Safety;
-  readonly recorder: Recorder;
-  readonly seen: Seen;
+  readonly safety: DrillSafetyNet;
+  readonly recorder: DrillRecorder;
+  readonly seen: StackState;
   readonly signal: AbortSignal;
 }): Promise<{ readonly mends: boolean; readonly injectedAt: number }> {
   const { plan, ground, access, ledgers, safety, recorder, seen, signal } = options;
-  const each = plan.breaks.flatMap(({ fault, targets, afterMs = 0 }) =>
+  const targetedFaults = plan.breaks.flatMap(({ fault, targets, afterMs = 0 }) =>
     targets.map((target) => ({ fault, target, afterMs })),
   );
   // Partition a host only once, however many of its members are targets.
-  const distinct = [...new Map(each.map((one) => [hostCutBy(one.fault) ?? one, one])).values()];
+  const distinct = [...new Map(targetedFaults.map((one) => [partitionedHostOf(one.fault) ?? one, one])).values()];
   // Each engine timestamps its faults with its own clock.
   const watches = new Map<Engine, InjectionWatch>();
-  const injectionsAt = ({ containerId }: Target): InjectionWatch => {
+  const injectionWatchFor = ({ containerId }: DrillTarget): InjectionWatch => {
     const engine = ground.engine.hosts?.of(containerId) ?? ground.engine;
     const watch = watches.get(engine) ?? watchInjection(engine);
     watches.set(engine, watch);
     return watch;
   };
-  const note = ({ what, undo }: Prepared) => (undo.length === 0 ? null : safety.note(what, undo, deadlineMs(plan)));
+  const note = ({ what, undo }: PlannedInjection) =>
+    undo.length === 0 ? null : safety.note(what, undo, watchdogDelayMs(plan));
   let unanswered = false;
   try {
-    await Promise.all(distinct.map(({ target }) => injectionsAt(target).ready));
-    const given = {
+    await Promise.all(distinct.map(({ target }) => injectionWatchFor(target).ready));
+    const faultContext = {
       engine: ground.engine,
       project: ground.project,
       access,
-      requests: requestsOver({ engine: ground.engine, access, seen, note: recorder.note }),
+      requests: bindRequestFaults({ engine: ground.engine, access, seen, note: recorder.note }),
     };
-    const prepared: Prepared[] = [];
+    const prepared: PlannedInjection[] = [];
     for (const { fault, target, afterMs } of distinct) {
-      const ready = await prepareFault(fault, target, given);
+      const ready = await prepareFault(fault, target, faultContext);
       prepared.push({
         ...ready,
         fault,
         target,
         afterMs,
-        what: `${faultName(fault)}: ${hostCutBy(fault) ?? target.name}`,
+        what: `${faultName(fault)}: ${partitionedHostOf(fault) ?? target.name}`,
       });
     }
     // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
     for (const one of prepared) if (one.afterMs === 0) await note(one);
     signal.throwIfAborted();
-    for (const { fault, target } of each) insist(ledgers, fault, target, seen);
+    for (const { fault, target } of targetedFaults) keepWritingToOldPrimary(ledgers, fault, target, seen);
     const times: number[] = [];
     const failures: unknown[] = [];
     const giveUp = new AbortController();
-    const go = AbortSignal.any([signal, giveUp.signal]);
+    const abortSignal = AbortSignal.any([signal, giveUp.signal]);
     const injected = prepared.map(async (one) => {
       try {
         if (one.afterMs > 0) {
-          await sleep(one.afterMs, undefined, { signal: go });
+          await sleep(one.afterMs, undefined, { signal: abortSignal });
           await note(one);
-          go.throwIfAborted();
+          abortSignal.throwIfAborted();
         }
-        const { at, done } = await inject(one, injectionsAt(one.target), recorder);
+        const { at, done } = await inject(one, injectionWatchFor(one.target), recorder);
         times.push(at);
         recorder.injected(Math.min(...times));
         await done;
@@ -103,33 +111,33 @@ export async function breakThings(options: {
 const isUnanswered = (error: unknown): boolean =>
   error instanceof StackError && ['timeout', 'closed', 'no-engine'].includes(error.kind);
 
-type Prepared = PreparedFault & {
+type PlannedInjection = PreparedFault & {
   readonly fault: Fault;
-  readonly target: Target;
+  readonly target: DrillTarget;
   readonly afterMs: number;
   readonly what: string;
 };
 
 /** Injects one fault. `at` is when it took effect, in monotonic ms. `done` settles when the call returns. */
 async function inject(
-  { inject, fault, target, what }: Prepared,
+  { inject, fault, target, what }: PlannedInjection,
   injections: InjectionWatch,
-  { note }: Recorder,
+  { note }: DrillRecorder,
 ): Promise<{ readonly at: number; readonly done: Promise<unknown> }> {
-  const askedAt = performance.now();
+  const requestedAt = performance.now();
   const since = Date.now();
   const done = inject();
   done.catch(() => {}); // the caller awaits `done`
-  const request = requestCalled(fault.kind)?.request;
+  const request = findRequestFault(fault.kind)?.request;
   if (request !== undefined && request.dated === undefined) {
-    note('paws-top', what, askedAt);
-    return { at: askedAt, done };
+    note('paws-top', what, requestedAt);
+    return { at: requestedAt, done };
   }
   // A graceful stop can take arbitrarily long, but the engine emits an event as soon as it begins.
-  const told = await Promise.race([eventOf(injections, fault, target, since), done.then(never, fail)]);
-  const theirs = told !== null || changesNetwork(fault) || request?.dated === 'engine';
-  const at = monotonicOf(told ?? (await done).at, theirs ? injections.skewMs() : 0);
-  note(told === null ? 'paws-top' : 'docker', what, at);
+  const eventAt = await Promise.race([waitForFaultEvent(injections, fault, target, since), done.then(never, fail)]);
+  const usesEngineClock = eventAt !== null || changesNetwork(fault) || request?.dated === 'engine';
+  const at = toMonotonicMs(eventAt ?? (await done).at, usesEngineClock ? injections.skewMs() : 0);
+  note(eventAt === null ? 'paws-top' : 'docker', what, at);
   return { at, done };
 }
 const never = (): Promise<never> => new Promise(() => {});
@@ -138,7 +146,12 @@ const fail = (error: unknown): never => {
 };
 
 /** Keeps writing to the old primary, whatever role it reports, if the fault may leave it unaware of the failover. */
-function insist(ledgers: readonly Ledger[], fault: Fault, target: Target, { report }: Seen): void {
+function keepWritingToOldPrimary(
+  ledgers: readonly Ledger[],
+  fault: Fault,
+  target: DrillTarget,
+  { report }: StackState,
+): void {
   if (!leavesOldPrimary(fault)) return;
   const ledger = ledgers.find(({ system }) => system === target.system);
   if (ledger !== undefined && leaderOf(report, ledger.system) === target.name) ledger.insist(target.name);
@@ -153,10 +166,10 @@ const eventNames: Partial<Record<Fault['kind'], readonly string[]>> = {
   isolate: ['network-disconnect'],
 };
 const eventWaitMs = 3_000;
-async function eventOf(
+async function waitForFaultEvent(
   injections: InjectionWatch,
   { kind }: Fault,
-  { containerId }: Target,
+  { containerId }: DrillTarget,
   since: number,
 ): Promise<number | null> {
   const names = eventNames[kind];

@@ -1,21 +1,21 @@
 import { StackError } from '../../base/errors.ts';
 import type { Access, Engine, NetworkSettings } from '../../engine/types.ts';
-import type { Fault, Target, Undo } from '../../systems/kit/drills/types.ts';
-import { hostCutBy, prepareHostCut } from './fault-host.ts';
+import type { DrillTarget, Fault, Undo } from '../../systems/kit/drills/types.ts';
+import { partitionedHostOf, prepareHostPartition } from './fault-host.ts';
 import { changesNetwork, injectNetwork, networkScript } from './fault-network.ts';
 
-type Asked = {
-  run(target: Target): Promise<unknown>;
-  undo?(target: Target): Promise<readonly Undo[]>;
+type RequestFault = {
+  run(target: DrillTarget): Promise<unknown>;
+  undo?(target: DrillTarget): Promise<readonly Undo[]>;
 };
 
-export type FaultGround = {
+export type FaultContext = {
   readonly engine: Engine;
   readonly project: string;
   /** All members that a partition could separate the target from. */
   readonly access: readonly Pick<Access, 'member'>[];
   /** The faults that are requests to the systems themselves, by fault kind. */
-  readonly requests: Readonly<Record<string, Asked>>;
+  readonly requests: Readonly<Record<string, RequestFault>>;
 };
 
 export type PreparedFault = {
@@ -33,25 +33,25 @@ export type PreparedFault = {
  * Collects what is needed to inject and undo a fault, without changing anything. Throws StackError `precondition` if
  * the fault is not possible now: the container is not running, has no network of its own, or has no peers.
  */
-export async function prepareFault(fault: Fault, target: Target, ground: FaultGround): Promise<PreparedFault> {
-  const { engine } = ground;
+export async function prepareFault(fault: Fault, target: DrillTarget, context: FaultContext): Promise<PreparedFault> {
+  const { engine } = context;
   const { control } = engine;
   const { name, containerId: container } = target;
-  const request = ground.requests[fault.kind];
+  const request = context.requests[fault.kind];
   if (request !== undefined) {
     return { undo: (await request.undo?.(target)) ?? [], inject: () => timed(() => request.run(target)) };
   }
-  await mustRun(engine, target);
+  await requireRunning(engine, target);
   const refusal = engine.swarm?.refusal(container, fault.kind);
   if (refusal != null) throw new StackError('precondition', refusal);
-  const host = hostCutBy(fault);
-  if (host !== null) return prepareHostCut(host, target, ground);
+  const host = partitionedHostOf(fault);
+  if (host !== null) return prepareHostPartition(host, target, context);
   if (changesNetwork(fault)) {
-    const members = ground.access.map(({ member }) => member);
+    const members = context.access.map(({ member }) => member);
     const script = networkScript(fault, target, await engine.list(), members);
     return {
       undo: [{ op: 'clear-network', container, name }],
-      inject: async () => ({ at: await injectNetwork(control, script, target, ground.project) }),
+      inject: async () => ({ at: await injectNetwork(control, script, target, context.project) }),
     };
   }
   const undo: readonly Undo[] = [{ op: 'start', container, name }];
@@ -78,20 +78,23 @@ export async function prepareFault(fault: Fault, target: Target, ground: FaultGr
 
 async function timed(run: () => Promise<unknown>): Promise<{ at: number }> {
   const at = Date.now();
-  const answer = await run();
-  return { at: isDated(answer) ? answer.at : at };
+  const result = await run();
+  return { at: hasTimestamp(result) ? result.at : at };
 }
 
 /** An action may return a more accurate time of its own. */
-const isDated = (answer: unknown): answer is { readonly at: number } =>
-  typeof answer === 'object' && answer !== null && 'at' in answer && typeof answer.at === 'number';
+const hasTimestamp = (result: unknown): result is { readonly at: number } =>
+  typeof result === 'object' && result !== null && 'at' in result && typeof result.at === 'number';
 
-async function mustRun(engine: Engine, { name, containerId }: Target): Promise<void> {
+async function requireRunning(engine: Engine, { name, containerId }: DrillTarget): Promise<void> {
   const state = (await engine.inspect(containerId))?.container.state ?? 'missing';
   if (state !== 'running') throw new StackError('precondition', `${name} does not run (${state})`);
 }
 
-async function networksToLeave(engine: Engine, { name, containerId }: Target): Promise<readonly NetworkSettings[]> {
+async function networksToLeave(
+  engine: Engine,
+  { name, containerId }: DrillTarget,
+): Promise<readonly NetworkSettings[]> {
   const networks = await engine.control.networksOf(containerId);
   if (networks.length === 0) throw new StackError('precondition', `${name} has no network that it could be taken off`);
   return networks;

@@ -3,20 +3,20 @@ import { appsSchema } from '../../engine/files/app-schema.ts';
 import { isMapping } from '../../engine/files/document.ts';
 import { choice } from '../../engine/files/validate.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { Fault, LimitsBySystem, Measured } from '../../systems/kit/drills/types.ts';
-import { catalogue } from '../catalogue.ts';
-import { measuredSystems, passing } from '../measured.ts';
-import { requestNames } from '../requests.ts';
-import { selectors } from '../targets.ts';
+import type { Fault, LimitsBySystem, MeasuredSystem } from '../../systems/kit/drills/types.ts';
+import { drillCatalogue } from '../catalogue.ts';
+import { measuredSystems, proxyWritesOf } from '../measured.ts';
+import { requestFaultNames } from '../requests.ts';
+import { roleSelectors } from '../targets.ts';
 
 /** A condition that a step can wait for: the verdict is ok, or a system accepts writes. */
-export type Condition = 'ok' | `${Measured}.writable`;
+export type WaitCondition = 'ok' | `${MeasuredSystem}.writable`;
 
 const maxSteps = 200;
 const maxWaitMs = 3_600_000;
 
 const normalise = (value: unknown): unknown => (typeof value === 'string' ? value.trim().toLowerCase() : value);
-const keyword = <T extends string>(words: readonly T[]) => z.preprocess(normalise, z.enum(words));
+const keyword = <T extends string>(values: readonly T[]) => z.preprocess(normalise, z.enum(values));
 const text = z.string().trim().min(1, 'must not be empty');
 const list = <T extends z.ZodType>(item: T) => z.array(item).min(1, 'must have at least one entry');
 
@@ -28,13 +28,13 @@ const durationPattern = /^(\d+(?:\.\d+)?)\s*(ms|s|m)$/;
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000 };
 
 /** Returns a schema that parses a duration into ms. */
-function durationOf(error = 'must be a duration with a unit, such as 800ms, 25s or 2m') {
+function durationSchema(error = 'must be a duration with a unit, such as 800ms, 25s or 2m') {
   return z.preprocess(normalise, z.string(error).regex(durationPattern, error)).transform((typed) => {
     const [, amount, unit = ''] = durationPattern.exec(typed) ?? [];
     return Math.round(Number(amount) * (unitMs[unit] ?? 0));
   });
 }
-const duration = durationOf();
+const duration = durationSchema();
 
 const percentError = 'must be a percentage such as 5%';
 const percentText = z.string().regex(/^\d+(\.\d+)?\s*%$/, percentError);
@@ -70,11 +70,11 @@ const expect = z
 
 const plainFaults = ['kill', 'stop', 'pause', 'restart', 'crash', 'isolate'];
 const faultKind = keyword([
-  ...new Set([...plainFaults, 'partition', 'delay', 'loss', 'rate', ...requestNames()] as Fault['kind'][]),
+  ...new Set([...plainFaults, 'partition', 'delay', 'loss', 'rate', ...requestFaultNames()] as Fault['kind'][]),
 ]);
 const [everySystem, someSystems] = [keyword(['all']), list(keyword(systemNames))];
 const faultOptions = {
-  target: text.meta({ description: 'A role, or the name of a member.', examples: [...selectors()] }),
+  target: text.meta({ description: 'A role, or the name of a member.', examples: [...roleSelectors()] }),
   from: choice([everySystem, someSystems], (value) => (Array.isArray(value) ? someSystems : everySystem))
     .optional()
     .describe('For partition: "all", or a list of systems to cut the target off from.'),
@@ -90,23 +90,26 @@ const fault = z.strictObject({
 });
 export type FaultEntry = z.output<typeof fault>;
 
-const holdWord = keyword(['recovered', 'none']);
-const holdTime = durationOf('must be recovered, none or a duration such as 30s');
+const holdKeyword = keyword(['recovered', 'none']);
+const holdTime = durationSchema('must be recovered, none or a duration such as 30s');
 const breakOptions = {
-  hold: choice([holdWord, holdTime], (value) => (holdWord.safeParse(value).success ? holdWord : holdTime))
+  hold: choice([holdKeyword, holdTime], (value) => (holdKeyword.safeParse(value).success ? holdKeyword : holdTime))
     .optional()
     .describe('How long the fault stays in place.'),
   expect,
   'beyond-tolerance': z.boolean().optional().describe('Allow breaking more members than the system can lose.'),
 };
 
-const conditions: readonly Condition[] = [
+const conditions: readonly WaitCondition[] = [
   'ok',
-  ...measuredSystems().flatMap((system) => (passing(system) === null ? [`${system}.writable` as const] : [])),
+  ...measuredSystems().flatMap((system) => (proxyWritesOf(system) === null ? [`${system}.writable` as const] : [])),
 ];
 const stepKinds = {
   drill: z.strictObject({
-    drill: text.meta({ description: 'A drill from `paws-top drill --list`.', examples: catalogue.map(({ id }) => id) }),
+    drill: text.meta({
+      description: 'A drill from `paws-top drill --list`.',
+      examples: drillCatalogue.map(({ id }) => id),
+    }),
     expect,
   }),
   break: z.strictObject({ break: faultKind.describe('The fault to inject.'), ...faultOptions, ...breakOptions }),

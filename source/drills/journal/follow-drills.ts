@@ -1,14 +1,14 @@
-import type { Told } from '../../base/events.ts';
-import { plain } from '../../base/format.ts';
-import type { System } from '../../base/topology.ts';
+import type { EventInput } from '../../base/events.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { DrillReport, DrillVerdict, JournalEntry } from '../../systems/kit/drills/types.ts';
 import { readReportsSince } from '../report/history.ts';
-import { type FaultLog, whoOf } from './fault-log.ts';
+import { describeInitiator, type FaultLog } from './fault-log.ts';
 
 /** The journal polling interval, in ms. A new drill is reported within this time. */
-const lookEveryMs = 500;
+const pollIntervalMs = 500;
 /** How long to poll for a drill's report after its journal entry is gone, in ms. The disk may be slow. */
-const reportWithinMs = 20_000;
+const reportTimeoutMs = 20_000;
 
 /**
  * Emits timeline events for drills and actions of any process: their start, faults that the engine does not report, and
@@ -18,28 +18,28 @@ export function followDrills(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly project: () => string;
   readonly log: FaultLog;
-  readonly tell: (event: Told) => void;
+  readonly tell: (event: EventInput) => void;
   /** Returns the system that a member belongs to. */
-  readonly systemOf: (member: string) => System | null;
+  readonly systemOf: (member: string) => SystemName | null;
   readonly everyMs?: number;
 }): { close(): void } {
-  const { env, project, log, tell, systemOf, everyMs = lookEveryMs } = options;
+  const { env, project, log, tell, systemOf, everyMs = pollIntervalMs } = options;
   const since = Date.now();
   const known = new Set<string>();
-  const over = new Set<string>();
+  const ended = new Set<string>();
   const reported = new Set<string>();
   let reportsUntil = Number.NEGATIVE_INFINITY;
   let reading = false;
 
-  function look(): void {
+  function poll(): void {
     for (const { entry, goneAt } of log.look()) {
-      const told = entry.createdAt >= since;
-      if (told && !known.has(entry.id)) for (const event of begun(entry, systemOf)) tell(event);
+      const shown = entry.createdAt >= since;
+      if (shown && !known.has(entry.id)) for (const event of startEventsOf(entry, systemOf)) tell(event);
       known.add(entry.id);
-      if (goneAt === null || over.has(entry.id)) continue;
-      over.add(entry.id);
-      if (entry.drill !== 'action') reportsUntil = goneAt + reportWithinMs;
-      else if (told && !isOwn(entry)) tell(changeOver(entry, goneAt));
+      if (goneAt === null || ended.has(entry.id)) continue;
+      ended.add(entry.id);
+      if (entry.drill !== 'action') reportsUntil = goneAt + reportTimeoutMs;
+      else if (shown && !isOwn(entry)) tell(actionEndedEvent(entry, goneAt));
     }
     if (Date.now() < reportsUntil && !reading) void readReports();
   }
@@ -51,50 +51,50 @@ export function followDrills(options: {
     reading = false;
     for (const report of reports) {
       const key = `${report.drill} ${report.startedAt}`;
-      if (!reported.has(key)) tell(outcomeOf(report));
+      if (!reported.has(key)) tell(drillOutcomeEvent(report));
       reported.add(key);
     }
   }
 
-  const timer = setInterval(look, everyMs);
+  const timer = setInterval(poll, everyMs);
   timer.unref();
   return { close: () => clearInterval(timer) };
 }
 
 /** The faults for which the engine emits its own events. */
-export const engineTells: ReadonlySet<string> = new Set(['kill', 'stop', 'restart', 'pause']);
+export const engineReportedFaults: ReadonlySet<string> = new Set(['kill', 'stop', 'restart', 'pause']);
 
 const isOwn = ({ owner }: JournalEntry): boolean => owner.pid === process.pid;
 
 /** Marks the end of an action, so later events are not attributed to it. Only its own process knows the result. */
-const changeOver = ({ what }: JournalEntry, at: number): Told => ({
+const actionEndedEvent = ({ what }: JournalEntry, at: number): EventInput => ({
   at,
   source: 'paws-top',
   system: null,
   subject: null,
   level: 'info',
-  text: `${plain(what)} is over`,
+  text: `${sanitizeLine(what)} is over`,
 });
 
 /** Returns the timeline events for a new journal entry. */
-function begun(entry: JournalEntry, systemOf: (member: string) => System | null): Told[] {
+function startEventsOf(entry: JournalEntry, systemOf: (member: string) => SystemName | null): EventInput[] {
   const { drill, createdAt, undo } = entry;
-  const what = plain(entry.what);
-  const common = { at: createdAt, source: 'paws-top', by: whoOf(entry) } as const;
+  const what = sanitizeLine(entry.what);
+  const common = { at: createdAt, source: 'paws-top', by: describeInitiator(entry) } as const;
   if (drill === 'action') {
     const change = { ...common, subject: null, system: null, mark: 'cause', level: 'warning', text: what } as const;
     return isOwn(entry) ? [] : [change];
   }
   if (undo.every(({ op }) => op === 'clean-ledger')) {
-    return [{ ...common, by: null, subject: null, level: 'info', text: `drill ${plain(drill)} begins` }];
+    return [{ ...common, by: null, subject: null, level: 'info', text: `drill ${sanitizeLine(drill)} begins` }];
   }
   const [fault = '', name = ''] = what.split(': ');
-  if (engineTells.has(fault)) return [];
+  if (engineReportedFaults.has(fault)) return [];
   const text = `${fault} of ${name}`;
   return [{ ...common, subject: name, system: systemOf(name), mark: 'cause', level: 'warning', text }];
 }
 
-const moods: Readonly<Record<DrillVerdict, Told['level']>> = {
+const levelByVerdict: Readonly<Record<DrillVerdict, EventInput['level']>> = {
   passed: 'good',
   failed: 'bad',
   inconclusive: 'warning',
@@ -102,27 +102,28 @@ const moods: Readonly<Record<DrillVerdict, Told['level']>> = {
 };
 
 /** Returns a drill's result event: `drill patroni-leader-kill passed: writable after 20.9 s, redundant after 31.2 s, 0 lost`. */
-export function outcomeOf({ drill, verdict, why, systems, apps = [], endedAt }: DrillReport): Told {
+export function drillOutcomeEvent({ drill, verdict, why, systems, apps = [], endedAt }: DrillReport): EventInput {
   const several = systems.length > 1;
-  const figures = systems.map(({ system, phases, writes }) => {
-    const told = [
+  const metrics = systems.map(({ system, phases, writes }) => {
+    const shown = [
       ...(phases.writableMs === null ? ['not writable again'] : [`writable after ${seconds(phases.writableMs)}`]),
       ...(phases.redundantMs === null ? ['not redundant'] : [`redundant after ${seconds(phases.redundantMs)}`]),
       writes.lost === null ? 'losses unknown' : `${writes.lost} lost`,
     ];
-    return `${several ? `${system} ` : ''}${told.join(', ')}`;
+    return `${several ? `${system} ` : ''}${shown.join(', ')}`;
   });
-  const answers = apps.map(
-    ({ app, backMs }) => `${plain(app)} ${backMs ? `answered again after ${seconds(backMs)}` : 'went on answering'}`,
+  const appResults = apps.map(
+    ({ app, backMs }) =>
+      `${sanitizeLine(app)} ${backMs ? `answered again after ${seconds(backMs)}` : 'went on answering'}`,
   );
   const outcome = { passed: 'passed', failed: 'failed', inconclusive: 'is inconclusive', 'not-run': 'was not run' };
-  const text = verdict === 'passed' && figures.length > 0 ? [...figures, ...answers].join(' · ') : plain(why);
+  const text = verdict === 'passed' && metrics.length > 0 ? [...metrics, ...appResults].join(' · ') : sanitizeLine(why);
   return {
     at: Date.parse(endedAt),
     source: 'paws-top',
     subject: null,
-    level: moods[verdict],
-    text: `drill ${plain(drill)} ${outcome[verdict]}: ${text}`,
+    level: levelByVerdict[verdict],
+    text: `drill ${sanitizeLine(drill)} ${outcome[verdict]}: ${text}`,
   };
 }
 

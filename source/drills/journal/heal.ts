@@ -3,32 +3,32 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type ProblemKind, StackError, toProblem } from '../../base/errors.ts';
 import { stackDir } from '../../engine/state-dir.ts';
 import type { Engine } from '../../engine/types.ts';
-import { isSettle } from '../../systems/kit/drills/fault-kinds.ts';
+import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
 import { isOnEngine, type Journal } from './journal.ts';
 import { withLock } from './lock.ts';
 import { isAlive } from './owner.ts';
 
 /** Applies one undo step. Resolves with a description, or null if there was nothing to do. @throws StackError */
-export type Mend = (undo: Undo, entry: JournalEntry, engine: Engine) => Promise<string | null>;
+export type ApplyUndo = (undo: Undo, entry: JournalEntry, engine: Engine) => Promise<string | null>;
 
 /**
  * `left-behind`: entries that their owner will no longer undo, because it is dead or the deadline has passed.
  * `all`: those, plus the faults of a drill running on this engine, but not its ledgers, which would fake data loss.
  */
-export type Which = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
+export type EntrySelection = 'all' | 'left-behind' | ((entry: JournalEntry) => boolean);
 
 export type HealOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly journals: readonly Journal[];
-  readonly which: Which;
+  readonly which: EntrySelection;
   /** Called at most once per host, and only if that host has something to undo. */
   readonly connect: (host: string | null) => Promise<Engine>;
-  readonly mend: Mend;
+  readonly mend: ApplyUndo;
   /** Epoch ms. */
   readonly now: () => number;
   /** Called after each undo step with a message such as `patroni2 unpaused`. */
-  readonly say: (sentence: string, entry: JournalEntry) => void;
+  readonly say: (message: string, entry: JournalEntry) => void;
   /** Do not wait: report entries that another process is healing, and leave pending faults to their watchdog. */
   readonly hurried?: boolean;
   /** The injection request got no response, so a fault may still take effect even though its owner is alive. */
@@ -54,7 +54,7 @@ export async function healJournals(options: HealOptions): Promise<number> {
     failures.set(what === null ? why : `${what}: ${why}`, kind);
     return why;
   };
-  const engines = engineRoom(options.connect);
+  const engines = createEnginePool(options.connect);
   const begunAt = options.now();
   let done = 0;
   try {
@@ -64,10 +64,10 @@ export async function healJournals(options: HealOptions): Promise<number> {
       if (typeof options.which !== 'function') for (const text of unreadable) failures.set(text, 'precondition');
       const stackOf = ({ engine }: JournalEntry): string => stackDir(env, journal.project, engine);
       // Use one lock per engine, so that an unresponsive engine does not block healing on another.
-      for (const stack of new Set((await chosen(entries, options)).map(stackOf))) {
+      for (const stack of new Set((await selectEntries(entries, options)).map(stackOf))) {
         const isOfStack = (entry: JournalEntry): boolean => stackOf(entry) === stack;
         const work = async () => {
-          done += await healOne({ ...options, journal, isOfStack, begunAt, engines, fail });
+          done += await healJournal({ ...options, journal, isOfStack, begunAt, engines, fail });
         };
         const waitMs = options.hurried === true ? lockWaitMs.hurried : lockWaitMs.else;
         const what = `undoing the faults in "${journal.project}"`;
@@ -84,102 +84,102 @@ export async function healJournals(options: HealOptions): Promise<number> {
   throw new StackError(noEngine ? 'no-engine' : 'rejected', [...failures.keys()].join('\n'));
 }
 
-type One = HealOptions & {
+type HealContext = HealOptions & {
   readonly journal: Journal;
   readonly isOfStack: (entry: JournalEntry) => boolean;
   /** Epoch ms. */
   readonly begunAt: number;
-  readonly engines: EngineRoom;
+  readonly engines: EnginePool;
   /** Records an error and returns its message. */
   readonly fail: (error: unknown, what: string | null) => string;
 };
 
 /** Runs under the lock, and lists the journal again to skip entries that another process has undone meanwhile. */
-async function healOne(options: One): Promise<number> {
+async function healJournal(options: HealContext): Promise<number> {
   const { journal, hurried = false, onWait } = options;
   const { entries } = await journal.list();
-  let waiting = (await chosen(entries, options)).filter(options.isOfStack).toReversed();
+  let waiting = (await selectEntries(entries, options)).filter(options.isOfStack).toReversed();
   let done = 0;
-  for (let look = 0; waiting.length > 0; look++) {
-    const coming: JournalEntry[] = [];
+  for (let round = 0; waiting.length > 0; round++) {
+    const pending: JournalEntry[] = [];
     for (const entry of waiting) {
       const outcome = await healEntry(entry, options);
-      if (outcome === 'coming') coming.push(entry);
+      if (outcome === 'coming') pending.push(entry);
       if (outcome !== 'undone') continue;
       await journal.remove(entry.id);
       done++;
     }
     if (hurried) break;
-    if (look === 0) for (const entry of coming) onWait?.(entry, comingUntil(entry, options));
-    if (coming.length > 0) await sleep(lookMs);
-    waiting = coming;
+    if (round === 0) for (const entry of pending) onWait?.(entry, pendingUntil(entry, options));
+    if (pending.length > 0) await sleep(pollIntervalMs);
+    waiting = pending;
   }
   return done;
 }
 
-async function healEntry(entry: JournalEntry, options: One): Promise<'undone' | 'failed' | 'coming'> {
+async function healEntry(entry: JournalEntry, options: HealContext): Promise<'undone' | 'failed' | 'coming'> {
   const { engines, mend, say, fail } = options;
   let failure: string | null = null;
-  let coming = false;
+  let pending = false;
   for (const undo of entry.undo) {
     try {
-      const did = await mend(undo, entry, await engines.of(entry));
-      if (did !== null) say(did, entry);
-      else coming ||= mayStillCome(undo) && (await mayBeComing(entry, options));
+      const description = await mend(undo, entry, await engines.of(entry));
+      if (description !== null) say(description, entry);
+      else pending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
     } catch (error) {
       failure = fail(error, `${entry.what} in "${entry.project}" could not be undone`);
     }
   }
-  if (failure === null) return coming ? 'coming' : 'undone';
+  if (failure === null) return pending ? 'coming' : 'undone';
   await options.journal.noteFailure(entry, failure).catch((error: unknown) => fail(error, null));
   return 'failed';
 }
 
 /** Only engine operations can outlive their process. Other faults are single requests that stop with the requester. */
-const mayStillCome = (undo: Undo): boolean => !isSettle(undo);
+const canOutliveOwner = (undo: Undo): boolean => !isSystemUndoStep(undo);
 
-const lookMs = 2_000;
+const pollIntervalMs = 2_000;
 /**
  * How long after being journaled a fault may still take effect, even if its owner is dead: the engine continues a stop
  * for the container's grace period (30 s for the shipped Patroni), and a helper container may be starting.
  */
-const comingMs = { start: 35_000, other: 10_000 };
+const pendingWindowMs = { start: 35_000, other: 10_000 };
 
 /** Returns until when a fault may take effect, in epoch ms. After an unanswered request, counts from the start of healing. */
-function comingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }: One): number {
-  const lasts = undo.some(({ op }) => op === 'start') ? comingMs.start : comingMs.other;
-  return (unanswered === true ? begunAt : createdAt) + lasts;
+function pendingUntil({ createdAt, undo }: JournalEntry, { unanswered, begunAt }: HealContext): number {
+  const windowMs = undo.some(({ op }) => op === 'start') ? pendingWindowMs.start : pendingWindowMs.other;
+  return (unanswered === true ? begunAt : createdAt) + windowMs;
 }
 
-async function mayBeComing(entry: JournalEntry, one: One): Promise<boolean> {
-  const now = one.now();
-  const young = now >= entry.createdAt && now < comingUntil(entry, one);
-  return young && (one.unanswered === true || !(await isAlive(entry.owner)));
+async function mayBePending(entry: JournalEntry, context: HealContext): Promise<boolean> {
+  const now = context.now();
+  const isRecent = now >= entry.createdAt && now < pendingUntil(entry, context);
+  return isRecent && (context.unanswered === true || !(await isAlive(entry.owner)));
 }
 
-async function chosen(
+async function selectEntries(
   entries: readonly JournalEntry[],
   { env, which, now }: HealOptions,
 ): Promise<readonly JournalEntry[]> {
   if (typeof which === 'function') return entries.filter(which);
   const left = await Promise.all(entries.map((entry) => isLeftBehind(entry, now())));
   return entries.filter(
-    (entry, index) => left[index] || (which === 'all' && !isOfLedgers(entry) && isOnEngine(env, entry)),
+    (entry, index) => left[index] || (which === 'all' && !isLedgerOnlyEntry(entry) && isOnEngine(env, entry)),
   );
 }
 
 /** True if the entry only cleans up a drill's own ledger writes. */
-export const isOfLedgers = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
+export const isLedgerOnlyEntry = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
 
 /** Whether its owner failed to undo it, missed its deadline or has exited; `now` is epoch ms. */
 export async function isLeftBehind(entry: JournalEntry, now: number): Promise<boolean> {
   return entry.failure !== undefined || now >= entry.deadlineAt || !(await isAlive(entry.owner));
 }
 
-type EngineRoom = { of(entry: JournalEntry): Promise<Engine>; close(): Promise<void> };
+type EnginePool = { of(entry: JournalEntry): Promise<Engine>; close(): Promise<void> };
 
 /** Connects to each engine once. Failures are cached too, to avoid waiting again for an unresponsive engine. */
-function engineRoom(connect: HealOptions['connect']): EngineRoom {
+function createEnginePool(connect: HealOptions['connect']): EnginePool {
   const open = new Map<string | null, Promise<Engine>>();
   const at = (host: string | null): Promise<Engine> => {
     const known = open.get(host) ?? connect(host);

@@ -4,7 +4,7 @@ import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
  * Parses a journal entry, or returns a string with the reason it is invalid. Validation is strict, because the content
  * decides what is done to containers.
  */
-export function readEntry(text: string): JournalEntry | string {
+export function parseJournalEntry(text: string): JournalEntry | string {
   const value = parse(text);
   if (!isObject(value)) return 'it is no entry of the journal';
   if (typeof value.schema === 'number' && value.schema > 1) {
@@ -13,19 +13,19 @@ export function readEntry(text: string): JournalEntry | string {
   return isEntry(value) ? value : 'it is no entry of the journal';
 }
 
-type Shape = Readonly<Record<string, unknown>>;
-type Check = (value: unknown) => boolean;
+type JsonObject = Readonly<Record<string, unknown>>;
+type Validator = (value: unknown) => boolean;
 
-const text: Check = (value) => typeof value === 'string' && value !== '';
-const textOrNull: Check = (value) => value === null || text(value);
-const number: Check = (value) => typeof value === 'number' && Number.isFinite(value);
-const textOrMissing: Check = (value) => value === undefined || text(value);
+const text: Validator = (value) => typeof value === 'string' && value !== '';
+const textOrNull: Validator = (value) => value === null || text(value);
+const number: Validator = (value) => typeof value === 'number' && Number.isFinite(value);
+const textOrMissing: Validator = (value) => value === undefined || text(value);
 const listOf =
-  (check: Check): Check =>
+  (check: Validator): Validator =>
   (value) =>
     Array.isArray(value) && value.every(check);
 const shape =
-  (checks: Readonly<Record<string, Check>>): Check =>
+  (checks: Readonly<Record<string, Validator>>): Validator =>
   (value) =>
     isObject(value) && Object.entries(checks).every(([key, check]) => check(value[key]));
 
@@ -37,7 +37,7 @@ const network = shape({
   aliases: listOf(text),
   links: listOf(text),
 });
-const undos: Readonly<Record<Undo['op'], Check>> = {
+const undos: Readonly<Record<Undo['op'], Validator>> = {
   start: container,
   end: container,
   unpause: container,
@@ -52,7 +52,7 @@ const undos: Readonly<Record<Undo['op'], Check>> = {
   system: shape({ system: text, action: text, name: text, data: isObject }),
   'clean-ledger': shape({ name: text, run: text, system: text, database: textOrMissing }),
 };
-const undo: Check = (value) => {
+const undo: Validator = (value) => {
   if (!isObject(value) || typeof value.op !== 'string' || !Object.hasOwn(undos, value.op)) return false;
   return undos[value.op as Undo['op']](value);
 };
@@ -73,9 +73,9 @@ const entry = shape({
   owner: shape({ pid: number, startedAt: text }),
 });
 
-const isEntry = (value: Shape): value is JournalEntry & Shape => entry(value);
+const isEntry = (value: JsonObject): value is JournalEntry & JsonObject => entry(value);
 
-function isObject(value: unknown): value is Shape {
+function isObject(value: unknown): value is JsonObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 

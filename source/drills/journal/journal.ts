@@ -6,8 +6,8 @@ import { sslVariables } from '../../base/ssl-modes.ts';
 import { projectFileNames } from '../../engine/address.ts';
 import { isSameEngine, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
-import { readEntry } from './journal-entry.ts';
-import { listed } from './left-behind.ts';
+import { parseJournalEntry } from './journal-entry.ts';
+import { readDirOrEmpty } from './left-behind.ts';
 
 /** The faults that are or may be active. Each has one file, written before the injection and removed after the undo. */
 export type Journal = {
@@ -15,14 +15,14 @@ export type Journal = {
   /** The entry is synced to disk when this resolves. */
   write(entry: JournalEntry): Promise<void>;
   /** Lists entries, oldest first. Unreadable files are reported and kept. @throws StackError if the directory is unreadable */
-  list(): Promise<Listed>;
+  list(): Promise<JournalListing>;
   /** Records why an entry could not be undone, unless it has been removed meanwhile. */
   noteFailure(entry: JournalEntry, failure: string): Promise<void>;
   /** Succeeds if the entry is already gone. The removal is synced to disk when this resolves. */
   remove(id: string): Promise<void>;
 };
 
-export type Listed = {
+export type JournalListing = {
   readonly entries: readonly JournalEntry[];
   /** One message per unreadable file, including its path. */
   readonly unreadable: readonly string[];
@@ -50,17 +50,17 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
     noteFailure: async (entry, failure) => {
       if (entry.failure === failure || !existsSync(pathOf(entry.id))) return;
       // Keep the stored flags and directory, which belong to the process that wrote the entry.
-      const stored = readEntry(await readFile(pathOf(entry.id), 'utf8'));
+      const stored = parseJournalEntry(await readFile(pathOf(entry.id), 'utf8'));
       await save({ ...(typeof stored === 'string' ? {} : stored), ...entry, failure });
     },
     list: async () => {
       const entries: JournalEntry[] = [];
       const unreadable: string[] = [];
-      for (const name of await namesIn(folder)) {
+      for (const name of await listEntryFiles(folder)) {
         const path = join(folder, name);
         const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => error);
         if (text instanceof Error && text.code === 'ENOENT') continue; // just undone by another process
-        const found = text instanceof Error ? `it cannot be read (${text.message})` : readEntry(text);
+        const found = text instanceof Error ? `it cannot be read (${text.message})` : parseJournalEntry(text);
         if (typeof found === 'string') unreadable.push(`${path}: ${found}`);
         else if (found.id !== basename(name, suffix) || found.project !== project) {
           unreadable.push(`${path}: it tells of another entry, "${found.id}" of project "${found.project}"`);
@@ -87,13 +87,13 @@ export const isOnEngine = (env: NodeJS.ProcessEnv, { engine }: JournalEntry, add
 /** Opens the journal of every project that has ever had an entry. */
 export function listAllJournals(env: NodeJS.ProcessEnv): readonly Journal[] {
   const base = dirname(stateDir(env, 'any'));
-  return listed(base)
+  return readDirOrEmpty(base)
     .toSorted()
     .filter((project) => existsSync(join(base, project, 'faults')))
     .map((project) => openJournal({ env, project }));
 }
 
-async function namesIn(folder: string): Promise<readonly string[]> {
+async function listEntryFiles(folder: string): Promise<readonly string[]> {
   try {
     // Partly written files have a different suffix.
     return (await readdir(folder)).filter((name) => name.endsWith(suffix)).sort();

@@ -3,22 +3,24 @@ import { dirname, join } from 'node:path';
 import { stateDir } from '../../engine/state-dir.ts';
 
 /** The file name of the watchdog's undo log, in a project's state directory. */
-export const healedName = 'healed.log';
+export const healedLogName = 'healed.log';
 
 /** Whether any project has journal entries or unreported watchdog undos. This runs at every start, so it only lists directories. */
-export function anythingLeft(env: NodeJS.ProcessEnv): boolean {
+export function hasJournalLeftovers(env: NodeJS.ProcessEnv): boolean {
   const base = dirname(stateDir(env, 'any'));
-  return listed(base).some((project) => hasEntries(env, project) || existsSync(join(base, project, healedName)));
+  return readDirOrEmpty(base).some(
+    (project) => hasJournalEntries(env, project) || existsSync(join(base, project, healedLogName)),
+  );
 }
 
 /** Whether a project's fault journal has an entry. Cheap enough for every poll. */
-export function hasEntries(env: NodeJS.ProcessEnv, project: string): boolean {
+export function hasJournalEntries(env: NodeJS.ProcessEnv, project: string): boolean {
   const folder = join(stateDir(env, project), 'faults');
-  return existsSync(folder) && listed(folder).some((name) => name.endsWith('.json'));
+  return existsSync(folder) && readDirOrEmpty(folder).some((name) => name.endsWith('.json'));
 }
 
 /** Lists a directory, or returns an empty list if it cannot be read. */
-export function listed(folder: string): readonly string[] {
+export function readDirOrEmpty(folder: string): readonly string[] {
   try {
     return readdirSync(folder);
   } catch {

@@ -5,12 +5,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { isAlive, type Owner, thisProcess } from './owner.ts';
 
-export type Lock = { release(): Promise<void> };
+export type FileLock = { release(): Promise<void> };
 
 /** How long a contender waits for competing claims to be withdrawn before it treats one of them as the holder. */
-const passingMs = 500;
-const lookMs = 25;
-let taken = 0;
+const contentionWaitMs = 500;
+const pollIntervalMs = 25;
+let claimCounter = 0;
 
 /**
  * Tries to take an inter-process lock, which is released if its holder dies. It also works within one process. Creates
@@ -20,19 +20,19 @@ let taken = 0;
  * live one, it has the lock. Simultaneous contenders see each other, and all but the first by name withdraw. Files are
  * never moved or taken over, so contenders for a dead holder's lock cannot race; dead claims are just deleted.
  */
-export async function tryLock(folder: string): Promise<Lock | { readonly heldBy: Owner }> {
+export async function tryLock(folder: string): Promise<FileLock | { readonly heldBy: Owner }> {
   await mkdir(folder, { recursive: true, mode: 0o700 });
-  const before = (await livingClaims(folder))[0];
+  const before = (await listLiveClaims(folder))[0];
   if (before !== undefined) return { heldBy: before.owner };
-  const mine = claimOf(await thisProcess());
-  const release = () => rm(join(folder, mine), { force: true });
-  await (await open(join(folder, mine), 'wx', 0o600)).close();
+  const ownClaim = claimFileName(await thisProcess());
+  const release = () => rm(join(folder, ownClaim), { force: true });
+  await (await open(join(folder, ownClaim), 'wx', 0o600)).close();
   try {
-    for (const begun = performance.now(); ; await sleep(lookMs)) {
-      const others = (await livingClaims(folder)).filter(({ name }) => name !== mine);
+    for (const begun = performance.now(); ; await sleep(pollIntervalMs)) {
+      const others = (await listLiveClaims(folder)).filter(({ name }) => name !== ownClaim);
       const [first] = others;
       if (first === undefined) return { release };
-      if (first.name > mine && performance.now() - begun < passingMs) continue;
+      if (first.name > ownClaim && performance.now() - begun < contentionWaitMs) continue;
       await release();
       return { heldBy: first.owner };
     }
@@ -43,9 +43,9 @@ export async function tryLock(folder: string): Promise<Lock | { readonly heldBy:
 }
 
 /** Returns the current holder, or null if the lock is free. */
-export async function holderOf(folder: string): Promise<Owner | null> {
+export async function lockHolderOf(folder: string): Promise<Owner | null> {
   if (!existsSync(folder)) return null;
-  return (await livingClaims(folder))[0]?.owner ?? null;
+  return (await listLiveClaims(folder))[0]?.owner ?? null;
 }
 
 /**
@@ -64,17 +64,17 @@ export async function withLock<T>(
     if (performance.now() >= deadline) {
       throw new StackError('precondition', `process ${lock.heldBy.pid} is ${what} already; wait until it is done`);
     }
-    await sleep(lookMs * (1 + Math.random()));
+    await sleep(pollIntervalMs * (1 + Math.random()));
   }
 }
 
-type Claim = { readonly name: string; readonly owner: Owner };
+type LockClaim = { readonly name: string; readonly owner: Owner };
 
-const claimOf = ({ pid, startedAt }: Owner) => `${pid}_${encodeURIComponent(startedAt)}_${taken++}`;
+const claimFileName = ({ pid, startedAt }: Owner) => `${pid}_${encodeURIComponent(startedAt)}_${claimCounter++}`;
 
 /** Returns the claims of live processes, sorted by name, and deletes those of dead processes. */
-async function livingClaims(folder: string): Promise<readonly Claim[]> {
-  const living: Claim[] = [];
+async function listLiveClaims(folder: string): Promise<readonly LockClaim[]> {
+  const living: LockClaim[] = [];
   for (const name of (await readdir(folder)).sort()) {
     const [, pid, startedAt] = /^(\d+)_(.+)_\d+$/.exec(name) ?? [];
     if (pid === undefined || startedAt === undefined) continue;

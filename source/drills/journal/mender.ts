@@ -1,28 +1,28 @@
 import { StackError } from '../../base/errors.ts';
 import type { Access, Engine } from '../../engine/types.ts';
-import type { Mend } from './heal.ts';
+import type { ApplyUndo } from './heal.ts';
 import { applyUndo } from './undo.ts';
 
 /** Creates the handler for every kind of undo step. Members are discovered, and their clients loaded, only when needed. */
-export function mender(survey: (project: string) => Promise<readonly Access[]>): Mend {
+export function createUndoHandler(survey: (project: string) => Promise<readonly Access[]>): ApplyUndo {
   return (undo, { project }, engine) =>
     applyUndo(undo, {
       engine,
       project,
       settle: async (undo) => {
-        const { systemCalled } = await import('../../systems/systems.ts');
+        const { systemByName } = await import('../../systems/systems.ts');
         const access = await survey(project);
         if (access.length === 0 && (await isRemoved(engine, project))) {
           return `${undo.name} given up, since the stack is gone`;
         }
         if (undo.op === 'system') {
-          const load = systemCalled(undo.system)?.undo?.[undo.action];
+          const load = systemByName(undo.system)?.undo?.[undo.action];
           if (load === undefined) {
             throw new StackError('precondition', `unknown undo step "${undo.action}": run heal with a newer paws-top`);
           }
           return (await load())(undo, { engine, access });
         }
-        const settle = systemCalled(undo.op.replace('-settle', ''))?.settle;
+        const settle = systemByName(undo.op.replace('-settle', ''))?.settle;
         if (settle === undefined) throw new StackError('internal', `nobody here knows how to do ${undo.op}`);
         const done = await settle(undo as never, access);
         // A missing member only counts as gone if every host responds.

@@ -15,14 +15,14 @@ export async function thisProcess(): Promise<Owner> {
 
 /** Returns the identity of the process with this pid, or null if none is running. */
 export async function ownerOf(pid: number): Promise<Owner | null> {
-  const startedAt = await startOf(pid);
+  const startedAt = await readStartTime(pid);
   return startedAt === null ? null : { pid, startedAt };
 }
 
 /** Whether this exact process is running; a zombie is not. If its start time is unreadable, any process with its pid counts. */
 export async function isAlive({ pid, startedAt }: Owner): Promise<boolean> {
   try {
-    return (await startOf(pid)) === startedAt;
+    return (await readStartTime(pid)) === startedAt;
   } catch (error) {
     if (error instanceof StackError) return isRunning(pid);
     throw error;
@@ -32,8 +32,8 @@ export async function isAlive({ pid, startedAt }: Owner): Promise<boolean> {
 export const sameOwner = (a: Owner, b: Owner): boolean => a.pid === b.pid && a.startedAt === b.startedAt;
 
 /** Returns a process's start time as an opaque string for comparison, or null if it is not running. */
-async function startOf(pid: number): Promise<string | null> {
-  if (process.platform === 'linux') return startByProc(pid);
+async function readStartTime(pid: number): Promise<string | null> {
+  if (process.platform === 'linux') return readStartTimeFromProc(pid);
   const { createRun } = await import('../../engine/run.ts');
   const listed = await createRun({ ...process.env, LC_ALL: 'C' })(['ps', '-o', 'stat=,lstart=', '-p', String(pid)]);
   const [, state = '', started = ''] = /^\s*(\S+)\s+(.*?)\s*$/.exec(listed.stdout) ?? [];
@@ -48,7 +48,7 @@ async function startOf(pid: number): Promise<string | null> {
 }
 
 /** Returns the boot id and the start time in clock ticks since boot (proc_pid_stat(5): field 3 is the state, 22 the start). */
-function startByProc(pid: number): string | null {
+function readStartTimeFromProc(pid: number): string | null {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
     // The command name (field 2) may contain spaces and parentheses.

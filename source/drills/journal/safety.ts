@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
 import type { Engine } from '../../engine/types.ts';
-import type { DrillPlan, Ground, JournalEntry } from '../../systems/kit/drills/types.ts';
-import type { Recorder } from '../recorder.ts';
-import { startDeadMan } from './dead-man.ts';
+import type { DrillContext, DrillPlan, JournalEntry } from '../../systems/kit/drills/types.ts';
+import type { DrillRecorder } from '../recorder.ts';
+import { startWatchdog } from './dead-man.ts';
 import { healJournals } from './heal.ts';
 import type { Journal } from './journal.ts';
-import { mender } from './mender.ts';
+import { createUndoHandler } from './mender.ts';
 import { isAlive, ownerOf, thisProcess } from './owner.ts';
 
 /** One drill's journal entries, guarded by a watchdog process. */
-export type Safety = {
+export type DrillSafetyNet = {
   /** Journals a fault and ensures that the watchdog is running. @throws StackError, in which case do not inject the fault */
   readonly note: (what: string, undo: JournalEntry['undo'], forMs: number) => Promise<string>;
   /** Like `note`, but for the ledgers' test data. The entry stays until `forget`. */
@@ -24,25 +24,25 @@ export type Safety = {
   readonly forget: (id: string) => Promise<void>;
 };
 
-export async function standBy(options: {
+export async function startSafetyNet(options: {
   readonly plan: DrillPlan;
-  readonly ground: Ground;
+  readonly ground: DrillContext;
   readonly journal: Journal;
   /** The command line that starts this program as the watchdog. */
   readonly deadManArgv: readonly string[];
   readonly run: string;
-  readonly recorder: Recorder;
-}): Promise<Safety> {
+  readonly recorder: DrillRecorder;
+}): Promise<DrillSafetyNet> {
   const { plan, ground, journal, run, recorder } = options;
   const owner = await thisProcess();
   const start = async () => {
     const order = { project: ground.project, owner };
-    return ownerOf((await startDeadMan({ order, argv: options.deadManArgv, env: ground.env })).pid);
+    return ownerOf((await startWatchdog({ order, argv: options.deadManArgv, env: ground.env })).pid);
   };
-  let deadMan = await start();
+  let watchdog = await start();
   let written = 0;
   const faults = new Set<string>();
-  let waits = false;
+  let isUnanswered = false;
   // The drill still needs the engine after healing, so `close` is a no-op.
   const engine: Engine = { ...ground.engine, close: () => {} };
 
@@ -63,7 +63,7 @@ export async function standBy(options: {
       owner,
     });
     // Restart the watchdog if it has died, for example from an OOM kill.
-    if (deadMan === null || !(await isAlive(deadMan))) deadMan = await start();
+    if (watchdog === null || !(await isAlive(watchdog))) watchdog = await start();
     return id;
   }
 
@@ -75,24 +75,24 @@ export async function standBy(options: {
     },
     noteLedgers: (undo, forMs) => write(nextId(), 'rows and keys of the ledgers', undo, forMs),
     async heal({ unanswered = false } = {}) {
-      waits ||= unanswered; // also applies to retries
+      isUnanswered ||= unanswered; // also applies to retries
       const { entries, unreadable } = await journal.list();
-      const broken = [...faults].find((id) => unreadable.some((sentence) => sentence.includes(`${id}.json`)));
+      const broken = [...faults].find((id) => unreadable.some((message) => message.includes(`${id}.json`)));
       if (broken !== undefined) throw new StackError('precondition', unreadable.join('; '));
-      const there = new Set(entries.map(({ id }) => id));
-      const own = [...faults].every((id) => there.has(id));
+      const presentIds = new Set(entries.map(({ id }) => id));
+      const isIntact = [...faults].every((id) => presentIds.has(id));
       await healJournals({
         env: ground.env,
         journals: [journal],
         which: ({ id }) => faults.has(id),
         connect: async () => engine,
-        mend: mender(ground.survey),
+        mend: createUndoHandler(ground.survey),
         now: Date.now,
-        say: (sentence) => recorder.note('paws-top', sentence),
-        unanswered: waits,
+        say: (message) => recorder.note('paws-top', message),
+        unanswered: isUnanswered,
       });
       faults.clear();
-      return own;
+      return isIntact;
     },
     forget: (id) => journal.remove(id),
   };

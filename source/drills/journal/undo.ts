@@ -2,48 +2,48 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import type { ContainerState } from '../../base/topology.ts';
 import { isNotFound } from '../../engine/request.ts';
-import type { Control, Engine, NetworkSettings } from '../../engine/types.ts';
-import { isSettle } from '../../systems/kit/drills/fault-kinds.ts';
+import type { ContainerControl, Engine, NetworkSettings } from '../../engine/types.ts';
+import { isSystemUndoStep } from '../../systems/kit/drills/fault-kinds.ts';
 import type { Undo } from '../../systems/kit/drills/types.ts';
 import type { ActionUndo } from '../../systems/kit/types.ts';
-import { clearHost } from '../faults/fault-host.ts';
+import { clearHostPartition } from '../faults/fault-host.ts';
 import { clearNetwork } from '../faults/fault-network.ts';
 
-type Of<Op extends Undo['op']> = Extract<Undo, { op: Op }>;
+type UndoOf<Op extends Undo['op']> = Extract<Undo, { op: Op }>;
 
-export type UndoGround = {
+export type UndoContext = {
   readonly engine: Engine;
   readonly project: string;
   /** Undo steps that the engine cannot perform. Each returns a description, or null if there was nothing to do. */
   readonly settle: (undo: ActionUndo) => Promise<string | null>;
-  readonly cleanLedger: (undo: Of<'clean-ledger'>) => Promise<string | null>;
+  readonly cleanLedger: (undo: UndoOf<'clean-ledger'>) => Promise<string | null>;
 };
 
 /**
  * Applies one undo step. Resolves with a description, or null if the state was already correct or the container is
  * gone. Throws StackError on failure; the step can be retried.
  */
-export async function applyUndo(undo: Undo, ground: UndoGround): Promise<string | null> {
-  if (isSettle(undo)) return ground.settle(undo);
-  if (undo.op === 'clear-host') return clearHost(undo, ground);
-  if (undo.op === 'clean-ledger') return ground.cleanLedger(undo);
-  const state = await stateOf(undo, ground);
+export async function applyUndo(undo: Undo, context: UndoContext): Promise<string | null> {
+  if (isSystemUndoStep(undo)) return context.settle(undo);
+  if (undo.op === 'clear-host') return clearHostPartition(undo, context);
+  if (undo.op === 'clean-ledger') return context.cleanLedger(undo);
+  const state = await stateOf(undo, context);
   if (state === 'missing' || state === 'removing') return null;
-  const done = await mend(undo, state, ground);
-  await confirmState(undo, ground);
+  const done = await undoContainerFault(undo, state, context);
+  await confirmState(undo, context);
   return done;
 }
 
 const stateOf = async (
   { container }: { readonly container: string },
-  { engine }: UndoGround,
+  { engine }: UndoContext,
 ): Promise<ContainerState> => (await engine.inspect(container))?.container.state ?? 'missing';
 
 /** States in which a container needs to be started. The engine itself starts one that is restarting. */
-const stopped = new Set<ContainerState>(['created', 'exited', 'dead']);
+const stoppedStates = new Set<ContainerState>(['created', 'exited', 'dead']);
 /** For each undo operation, the states that show it has not taken effect. */
 const faultyStates: Partial<Record<Undo['op'], ReadonlySet<ContainerState>>> = {
-  start: stopped,
+  start: stoppedStates,
   end: new Set(['running', 'paused']),
   unpause: new Set(['paused']),
 };
@@ -51,65 +51,68 @@ const faultyStates: Partial<Record<Undo['op'], ReadonlySet<ContainerState>>> = {
 const confirmTimeoutMs = 3_000;
 
 async function confirmState(
-  undo: Of<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
-  ground: UndoGround,
+  undo: UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
+  context: UndoContext,
 ): Promise<void> {
   const faulty = faultyStates[undo.op];
   // Swarm replaces a task with a new container, so the old one stays stopped.
-  if (faulty === undefined || (undo.op === 'start' && ground.engine.swarm?.has(undo.container))) return;
+  if (faulty === undefined || (undo.op === 'start' && context.engine.swarm?.has(undo.container))) return;
   for (const end = performance.now() + confirmTimeoutMs; ; await sleep(100)) {
-    const state = await stateOf(undo, ground);
+    const state = await stateOf(undo, context);
     if (!faulty.has(state)) return;
     if (performance.now() >= end) throw new StackError('rejected', `${undo.name} is still ${state}; check its log`);
   }
 }
 
-async function mend(
-  undo: Of<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
+async function undoContainerFault(
+  undo: UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
   state: ContainerState,
-  ground: UndoGround,
+  context: UndoContext,
 ) {
-  const { control } = ground.engine;
+  const { control } = context.engine;
   const { container, name } = undo;
   switch (undo.op) {
     case 'start':
-      if (!stopped.has(state)) return null;
-      return did(
+      if (!stoppedStates.has(state)) return null;
+      return describeOnSuccess(
         control.start(container),
-        ground.engine.swarm?.has(container) ? `${name} is left to Swarm, which replaces it` : `${name} started`,
+        context.engine.swarm?.has(container) ? `${name} is left to Swarm, which replaces it` : `${name} started`,
       );
     case 'end':
-      return did(control.kill(container), `${name} ended`);
+      return describeOnSuccess(control.kill(container), `${name} ended`);
     case 'unpause':
       if (state !== 'paused') return null;
-      return did(control.unpause(container), `${name} unpaused`);
+      return describeOnSuccess(control.unpause(container), `${name} unpaused`);
     case 'connect':
       return connectAll(control, undo);
     case 'clear-network': {
       // The network namespace and its rules were destroyed when the container stopped.
       if (state !== 'running' && state !== 'paused') return null;
-      const cleared = await clearNetwork(control, container, ground.project).catch(nothingWhenStopped);
+      const cleared = await clearNetwork(control, container, context.project).catch(ignoreNotRunning);
       return cleared ? `${name}: network rules removed` : null;
     }
   }
 }
 
 /** Returns the description on success, or null if another process has stopped or removed the container meanwhile. */
-async function did(call: Promise<void>, sentence: string): Promise<string | null> {
+async function describeOnSuccess(call: Promise<void>, description: string): Promise<string | null> {
   try {
     await call;
-    return sentence;
+    return description;
   } catch (error) {
-    return nothingWhenStopped(error);
+    return ignoreNotRunning(error);
   }
 }
 
-function nothingWhenStopped(error: unknown): null {
+function ignoreNotRunning(error: unknown): null {
   if (error instanceof StackError && error.kind === 'not-running') return null;
   throw error;
 }
 
-async function connectAll(control: Control, { container, name, networks }: Of<'connect'>): Promise<string | null> {
+async function connectAll(
+  control: ContainerControl,
+  { container, name, networks }: UndoOf<'connect'>,
+): Promise<string | null> {
   const done: string[] = [];
   for (const wanted of networks) {
     const present = (await control.networksOf(container)).find(({ network }) => network === wanted.network);

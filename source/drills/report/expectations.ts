@@ -9,7 +9,7 @@ import type {
   SystemResult,
 } from '../../systems/kit/drills/types.ts';
 import { measuredSystems } from '../measured.ts';
-import { limit, seconds } from '../words.ts';
+import { formatDrillDuration, formatTimeLimit } from '../words.ts';
 
 /** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
 export function withLongerTarget(expectation: Expectation, limits: Limits | undefined): Expectation {
@@ -23,14 +23,14 @@ export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): Dr
   const broken = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
   if (broken.length === 0) return report;
   const apps = report.apps?.map((app) => {
-    const own = brokenByApp(app, limits.app, report);
-    return own.length === 0 ? app : { ...app, brokenLimits: own };
+    const violations = appViolations(app, limits.app, report);
+    return violations.length === 0 ? app : { ...app, brokenLimits: violations };
   });
   return {
     ...report,
     systems: report.systems.map((result) => ({
       ...result,
-      failures: [...result.failures, ...brokenBySystem(result, limits[result.system], report)],
+      failures: [...result.failures, ...systemViolations(result, limits[result.system], report)],
     })),
     ...(apps === undefined ? {} : { apps }),
     verdict: 'failed',
@@ -40,13 +40,13 @@ export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): Dr
 
 /** Returns a message for each limit that the drill exceeded. */
 export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): readonly string[] => [
-  ...report.systems.flatMap((result) => brokenBySystem(result, limits[result.system], report)),
-  ...(report.apps ?? []).flatMap((app) => brokenByApp(app, limits.app, report)),
-  ...(needsFigures(report) ? unmeasured(report, limits) : []),
+  ...report.systems.flatMap((result) => systemViolations(result, limits[result.system], report)),
+  ...(report.apps ?? []).flatMap((app) => appViolations(app, limits.app, report)),
+  ...(requiresMeasurements(report) ? unmeasured(report, limits) : []),
 ];
 
 /** A missing measurement violates its limit, unless the drill is already inconclusive, for example because it was stopped. */
-const needsFigures = ({ verdict }: DrillReport): boolean => verdict !== 'inconclusive';
+const requiresMeasurements = ({ verdict }: DrillReport): boolean => verdict !== 'inconclusive';
 
 const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem): readonly string[] => [
   ...measuredSystems()
@@ -55,16 +55,18 @@ const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem)
   ...(limits.app !== undefined && apps.length === 0 ? ['no application was asked: name it under app'] : []),
 ];
 
-const exceeds = (figure: number | null, max: number | undefined, isRequired: boolean): max is number =>
-  max !== undefined && (figure === null ? isRequired : figure > max);
+const exceeds = (value: number | null, max: number | undefined, isRequired: boolean): max is number =>
+  max !== undefined && (value === null ? isRequired : value > max);
 
-function brokenByApp(result: AppResult, limits: AppLimits | undefined, report: DrillReport): readonly string[] {
+function appViolations(result: AppResult, limits: AppLimits | undefined, report: DrillReport): readonly string[] {
   const { outageMs, failedPercent } = limits ?? {};
-  const isComplete = needsFigures(report) && result.excused === undefined;
+  const isComplete = requiresMeasurements(report) && result.excused === undefined;
   const failed = result.requests === 0 ? 100 : (100 * result.failed) / result.requests;
   return [
     ...(exceeds(result.outageMs, outageMs, isComplete)
-      ? [`${result.app}: out for ${measured(result.outageMs)}, at most ${limit(outageMs)} were asked for`]
+      ? [
+          `${result.app}: out for ${formatMeasuredTime(result.outageMs)}, at most ${formatTimeLimit(outageMs)} were asked for`,
+        ]
       : []),
     // A drill that was cut short overstates the failure rate.
     ...(isComplete && exceeds(failed, failedPercent, true)
@@ -73,23 +75,27 @@ function brokenByApp(result: AppResult, limits: AppLimits | undefined, report: D
   ];
 }
 
-function brokenBySystem(result: SystemResult, limits: Limits | undefined, report: DrillReport): readonly string[] {
+function systemViolations(result: SystemResult, limits: Limits | undefined, report: DrillReport): readonly string[] {
   if (limits === undefined) return [];
-  const isComplete = needsFigures(report);
+  const isComplete = requiresMeasurements(report);
   const { system, outageMs, phases, writes } = result;
   return [
     ...(exceeds(outageMs, limits.outageMs, isComplete)
-      ? [`${system}: writes were out for ${measured(outageMs)}, at most ${limit(limits.outageMs)} were asked for`]
+      ? [
+          `${system}: writes were out for ${formatMeasuredTime(outageMs)}, at most ${formatTimeLimit(limits.outageMs)} were asked for`,
+        ]
       : []),
     ...(exceeds(phases.writableMs, limits.writableMs, isComplete)
-      ? [`${system}: writable after ${measured(phases.writableMs)}, at most ${limit(limits.writableMs)} were asked for`]
+      ? [
+          `${system}: writable after ${formatMeasuredTime(phases.writableMs)}, at most ${formatTimeLimit(limits.writableMs)} were asked for`,
+        ]
       : []),
     ...(exceeds(writes.lost, limits.lost, isComplete)
-      ? [`${system}: ${lostWords(writes.lost)}, at most ${count(limits.lost)} were asked for`]
+      ? [`${system}: ${describeDataLoss(writes.lost)}, at most ${count(limits.lost)} were asked for`]
       : []),
   ];
 }
 
-const measured = (ms: number | null): string => (ms === null ? 'an unknown time' : seconds(ms));
-const lostWords = (lost: number | null): string =>
+const formatMeasuredTime = (ms: number | null): string => (ms === null ? 'an unknown time' : formatDrillDuration(ms));
+const describeDataLoss = (lost: number | null): string =>
   lost === null ? 'nobody knows how many acknowledged writes were lost' : `${count(lost)} acknowledged writes lost`;

@@ -4,7 +4,7 @@ import { stackDir, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
 /** The number of reports kept per drill. */
-const kept = 200;
+const maxReportsPerDrill = 200;
 
 /** Escapes a drill's name, which may be user-defined, so that it cannot act as a path. */
 const folderName = (drill: string): string => encodeURIComponent(drill).replace(/^\.+/, '_');
@@ -19,11 +19,11 @@ const rootsOf = (env: NodeJS.ProcessEnv, project: string): readonly [string, str
 ];
 
 /** Saves a report in the state directory, keeping the newest 200 per drill. Returns its path. @throws if the write fails */
-export async function keepReport(env: NodeJS.ProcessEnv, project: string, report: DrillReport): Promise<string> {
+export async function saveDrillReport(env: NodeJS.ProcessEnv, project: string, report: DrillReport): Promise<string> {
   const folder = join(rootsOf(env, project)[0], folderName(report.drill));
   const path = join(folder, fileOf(Date.parse(report.startedAt)));
   await writePrivately(path, `${JSON.stringify(report)}\n`);
-  const old = (await namesIn(folder)).slice(0, -kept);
+  const old = (await namesIn(folder)).slice(0, -maxReportsPerDrill);
   await Promise.all(old.map((name) => rm(join(folder, name), { force: true })));
   return path;
 }
@@ -33,10 +33,10 @@ export async function readHistory(
   env: NodeJS.ProcessEnv,
   project: string,
   drill: string,
-  most = kept,
+  limit = maxReportsPerDrill,
 ): Promise<{ readonly reports: readonly DrillReport[]; readonly notes: readonly string[] }> {
   const paths = await pathsIn(rootsOf(env, project).map((root) => join(root, folderName(drill))));
-  const read = await Promise.all(paths.slice(-most).map((path) => readReport(path, drill)));
+  const read = await Promise.all(paths.slice(-limit).map((path) => readReport(path, drill)));
   return {
     reports: read.filter((one) => typeof one !== 'string').sort((a, b) => a.startedAt.localeCompare(b.startedAt)),
     notes: read.filter((one) => typeof one === 'string'),
@@ -44,7 +44,7 @@ export async function readHistory(
 }
 
 /** An upper bound for the duration of a drill. */
-const longestMs = 3_600_000;
+const maxDrillMs = 3_600_000;
 
 /** Reads the reports of all drills that ended at or after `since` (epoch ms), oldest first. Skips invalid files. */
 export async function readReportsSince(
@@ -52,7 +52,7 @@ export async function readReportsSince(
   project: string,
   since: number,
 ): Promise<readonly DrillReport[]> {
-  const first = fileOf(since - longestMs);
+  const first = fileOf(since - maxDrillMs);
   const folders = await Promise.all(rootsOf(env, project).map(foldersIn));
   const paths = (await pathsIn(folders.flat())).filter((path) => basename(path) >= first);
   return (await Promise.all(paths.map((path) => readReport(path, null))))
@@ -90,7 +90,7 @@ async function namesIn(folder: string): Promise<string[]> {
 async function readReport(path: string, drill: string | null): Promise<DrillReport | string> {
   try {
     const value: unknown = JSON.parse(await readFile(path, 'utf8'));
-    return isReport(value) && (drill === null || value.drill === drill)
+    return isDrillReport(value) && (drill === null || value.drill === drill)
       ? value
       : `${path} is left out: it is no report of ${drill ?? 'a drill'}.`;
   } catch (error) {
@@ -100,7 +100,7 @@ async function readReport(path: string, drill: string | null): Promise<DrillRepo
 }
 
 /** Whether the value has the fields that comparing and printing a report rely on. */
-export function isReport(value: unknown): value is DrillReport {
+export function isDrillReport(value: unknown): value is DrillReport {
   if (!isRecord(value) || value.schema !== 1) return false;
   return (
     ['drill', 'verdict', 'why', 'startedAt', 'endedAt'].every((key) => typeof value[key] === 'string') &&

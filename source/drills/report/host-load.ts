@@ -1,8 +1,8 @@
 import { cpus, loadavg } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { readText } from '../../engine/surroundings.ts';
+import { readTextOrNull } from '../../engine/surroundings.ts';
 import type { HostLoad } from '../../systems/kit/drills/types.ts';
-import { seconds } from '../words.ts';
+import { formatDrillDuration } from '../words.ts';
 
 const sampleMs = 500;
 /** Load is averaged over this many ms, because starting a container briefly keeps every core busy. */
@@ -37,8 +37,8 @@ export function measureHostLoad(): { readonly stop: () => HostLoad } {
 
 /** Formats: proc_loadavg(5), and Documentation/accounting/psi.rst of Linux. Other systems have only the load average. */
 function sample(cores: number): LoadSample {
-  const runnable = / (\d+)\//.exec(readText('/proc/loadavg') ?? '')?.[1];
-  const stalledUs = /^some .*total=(\d+)/.exec(readText('/proc/pressure/cpu') ?? '')?.[1];
+  const runnable = / (\d+)\//.exec(readTextOrNull('/proc/loadavg') ?? '')?.[1];
+  const stalledUs = /^some .*total=(\d+)/.exec(readTextOrNull('/proc/pressure/cpu') ?? '')?.[1];
   return {
     at: performance.now(),
     runnablePerCore: Number(runnable ?? loadavg()[0] ?? 0) / cores,
@@ -71,7 +71,9 @@ function pressurePercent(window: readonly LoadSample[]): number | null {
 
 function symptomsOf({ eventLoopDelayMs, cpuPressurePercent, runnablePerCore }: Omit<HostLoad, 'overloaded'>): string[] {
   return [
-    ...(eventLoopDelayMs >= overload.eventLoopDelayMs ? [`paws-top stalled for ${seconds(eventLoopDelayMs)}`] : []),
+    ...(eventLoopDelayMs >= overload.eventLoopDelayMs
+      ? [`paws-top stalled for ${formatDrillDuration(eventLoopDelayMs)}`]
+      : []),
     ...((cpuPressurePercent ?? 0) >= overload.cpuPressurePercent ? [`CPU pressure ${cpuPressurePercent} %`] : []),
     ...(runnablePerCore >= overload.runnablePerCore ? [`${runnablePerCore} runnable tasks per core`] : []),
   ];

@@ -1,12 +1,12 @@
-import type { Lane, SystemResult } from '../../systems/kit/drills/types.ts';
-import { seconds, span } from '../words.ts';
-import { escaped } from './markup.ts';
+import type { SystemResult, WriteLane } from '../../systems/kit/drills/types.ts';
+import { formatDrillDuration, formatPredictedRange } from '../words.ts';
+import { escapeMarkup } from './markup.ts';
 
 /** The time range of a chart, in ms since the injection. */
-export type Scale = { readonly fromMs: number; readonly toMs: number };
+export type ChartScale = { readonly fromMs: number; readonly toMs: number };
 
 /** Returns one scale that fits the data of all these systems, so that their charts line up. */
-export function scaleOf(systems: readonly SystemResult[], healedMs: number | null): Scale {
+export function chartScaleOf(systems: readonly SystemResult[], healedMs: number | null): ChartScale {
   const laneEnd = ({ lane }: SystemResult) => lane.fromMs + lane.sliceMs * lane.acked.length;
   const ends = systems.flatMap((one) => [laneEnd(one), one.predicted.maxMs, ...Object.values(one.phases)]);
   const toMs = Math.max(1_000, healedMs ?? 0, ...ends.filter((ms) => ms !== null));
@@ -20,23 +20,25 @@ export function scaleOf(systems: readonly SystemResult[], healedMs: number | nul
  * Renders one system's recovery chart: writes as bars (acknowledged above the axis, failed and indeterminate below),
  * the prediction as a band, and a row for each phase. Labels are HTML outside the SVG, so that they do not scale.
  */
-export function chart(result: SystemResult, scale: Scale, healedMs: number | null): string {
+export function renderRecoveryChart(result: SystemResult, scale: ChartScale, healedMs: number | null): string {
   const place = (ms: number) => percent(ms, scale);
   const { predicted, phases, outageMs } = result;
   const band =
     predicted.maxMs === 0
       ? ''
       : `<i class="band" style="left:${place(predicted.minMs)};width:${width(predicted.minMs, predicted.maxMs, scale)}"></i>`;
-  const gap = outageOf(result);
+  const gap = outageStartOf(result);
   const rows = [
-    predicted.maxMs === 0 ? '' : bar('predicted', span(predicted), predicted.minMs, predicted.maxMs, scale),
-    outageMs === null || gap === null ? '' : bar('outage', seconds(outageMs), gap, gap + outageMs, scale),
+    predicted.maxMs === 0
+      ? ''
+      : bar('predicted', formatPredictedRange(predicted), predicted.minMs, predicted.maxMs, scale),
+    outageMs === null || gap === null ? '' : bar('outage', formatDrillDuration(outageMs), gap, gap + outageMs, scale),
     ...(['detected', 'elected', 'writable', 'redundant'] as const).map((name) =>
       mark(name, phases[`${name}Ms`], scale),
     ),
     mark('healed', healedMs, scale),
   ];
-  return `<figure class="chart" role="img" aria-label="${escaped(inWords(result))}">
+  return `<figure class="chart" role="img" aria-label="${escapeMarkup(chartAltText(result))}">
 <div class="row writes"><b>writes</b><div class="plot">${bars(result.lane, scale)}</div></div>
 ${rows.filter(Boolean).join('\n')}
 <div class="row axis"><b></b><div class="plot">${ticks(scale)}</div></div>
@@ -44,14 +46,14 @@ ${rows.filter(Boolean).join('\n')}
 </figure>`;
 }
 
-const inWords = ({ system, phases, outageMs, predicted }: SystemResult): string =>
-  `${system}: writable after ${seconds(phases.writableMs)}, predicted ${span(predicted)}, outage ${seconds(outageMs)}`;
+const chartAltText = ({ system, phases, outageMs, predicted }: SystemResult): string =>
+  `${system}: writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)}, outage ${formatDrillDuration(outageMs)}`;
 
 /** A screen cannot resolve more bars than this. */
-const mostBars = 480;
+const maxBars = 480;
 
-function bars(lane: Lane, scale: Scale): string {
-  const group = Math.max(1, Math.ceil(lane.acked.length / mostBars));
+function bars(lane: WriteLane, scale: ChartScale): string {
+  const group = Math.max(1, Math.ceil(lane.acked.length / maxBars));
   const added = (counts: readonly number[]) =>
     Array.from({ length: Math.ceil(counts.length / group) }, (_, index) =>
       counts.slice(index * group, (index + 1) * group).reduce((sum, value) => sum + value, 0),
@@ -79,7 +81,7 @@ function bars(lane: Lane, scale: Scale): string {
 }
 
 /** Finds the outage start from the first surviving write, else from the longest run of empty slices. Null if neither fits. */
-function outageOf({ outageMs, phases, lane }: SystemResult): number | null {
+function outageStartOf({ outageMs, phases, lane }: SystemResult): number | null {
   if (outageMs === null) return null;
   const begins = (phases.writableMs ?? Number.NaN) - outageMs;
   if (begins <= 0 && begins > -1_000) return begins;
@@ -92,34 +94,34 @@ function outageOf({ outageMs, phases, lane }: SystemResult): number | null {
   return near ? lane.fromMs + found * lane.sliceMs : null;
 }
 
-function bar(name: string, said: string, fromMs: number, toMs: number, scale: Scale): string {
+function bar(name: string, text: string, fromMs: number, toMs: number, scale: ChartScale): string {
   const shape = `<i class="bar" style="left:${percent(fromMs, scale)};width:${width(fromMs, toMs, scale)}"></i>`;
-  return row(name, `${shape}${label(said, toMs, fromMs, scale)}`);
+  return row(name, `${shape}${label(text, toMs, fromMs, scale)}`);
 }
 
-function mark(name: string, ms: number | null, scale: Scale): string {
+function mark(name: string, ms: number | null, scale: ChartScale): string {
   if (ms === null)
     return name === 'healed'
       ? ''
       : row(name, `<span class="after" style="left:${percent(0, scale)}"><em>not seen</em></span>`);
   const stem = `<i class="stem" style="left:${percent(Math.min(0, ms), scale)};width:${width(Math.min(0, ms), Math.max(0, ms), scale)}"></i>`;
   const dot = `<i class="dot" style="left:${percent(ms, scale)}"></i>`;
-  return row(name, `${stem}${dot}${label(seconds(ms), ms, Math.min(0, ms), scale)}`);
+  return row(name, `${stem}${dot}${label(formatDrillDuration(ms), ms, Math.min(0, ms), scale)}`);
 }
 
 /** Places a label to the right of its mark, or to the left if there is no room. */
-function label(text: string, endMs: number, startMs: number, scale: Scale): string {
+function label(text: string, endMs: number, startMs: number, scale: ChartScale): string {
   const share = (endMs - scale.fromMs) / (scale.toMs - scale.fromMs);
   return share > 0.84
-    ? `<span class="before" style="right:calc(100% - ${percent(share > 0.84 && startMs > 0 ? startMs : endMs, scale)})">${escaped(text)}</span>`
-    : `<span class="after" style="left:${percent(endMs, scale)}">${escaped(text)}</span>`;
+    ? `<span class="before" style="right:calc(100% - ${percent(share > 0.84 && startMs > 0 ? startMs : endMs, scale)})">${escapeMarkup(text)}</span>`
+    : `<span class="after" style="left:${percent(endMs, scale)}">${escapeMarkup(text)}</span>`;
 }
 
 const row = (name: string, inside: string): string =>
   `<div class="row ${name}"><b>${name}</b><div class="plot">${inside}</div></div>`;
 
 /** Renders about six labeled ticks, at round numbers of seconds. */
-function ticks(scale: Scale): string {
+function ticks(scale: ChartScale): string {
   const wanted = (scale.toMs - scale.fromMs) / 6;
   const step =
     [500, 1_000, 2_000, 5_000, 10_000, 15_000, 30_000, 60_000, 120_000].find((ms) => ms >= wanted) ?? 300_000;
@@ -130,7 +132,8 @@ function ticks(scale: Scale): string {
     .join('');
 }
 
-const percent = (ms: number, { fromMs, toMs }: Scale): string => `${round(((ms - fromMs) / (toMs - fromMs)) * 100)}%`;
-const width = (fromMs: number, toMs: number, scale: Scale): string =>
+const percent = (ms: number, { fromMs, toMs }: ChartScale): string =>
+  `${round(((ms - fromMs) / (toMs - fromMs)) * 100)}%`;
+const width = (fromMs: number, toMs: number, scale: ChartScale): string =>
   `${round(((toMs - fromMs) / (scale.toMs - scale.fromMs)) * 100)}%`;
 const round = (value: number): number => Math.round(value * 100) / 100;

@@ -1,54 +1,62 @@
 import { count, none } from '../../base/format.ts';
 import type { SystemResult } from '../../systems/kit/drills/types.ts';
-import { limit, seconds, span } from '../words.ts';
-import { escaped } from './markup.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../words.ts';
+import { escapeMarkup } from './markup.ts';
 
 /** Renders a system's measured, predicted and target times, its writes by outcome, and the list of lost writes. */
-export function figureTables(result: SystemResult): string {
+export function renderMetricTables(result: SystemResult): string {
   const { writes } = result;
   return `<div class="tables">
-${times(result)}
-${written(result)}
+${timesTable(result)}
+${writesTable(result)}
 </div>
 <dl class="notes">
-<dt>Predicted</dt><dd>${escaped(prediction(result))}.</dd>
-<dt>Durability</dt><dd>${escaped(writes.durability)}.</dd>
-<dt>Leader</dt><dd>${escaped(result.leaderBefore ?? 'unknown')} before, ${escaped(result.leaderAfter ?? 'unknown')} after.</dd>
+<dt>Predicted</dt><dd>${escapeMarkup(prediction(result))}.</dd>
+<dt>Durability</dt><dd>${escapeMarkup(writes.durability)}.</dd>
+<dt>Leader</dt><dd>${escapeMarkup(result.leaderBefore ?? 'unknown')} before, ${escapeMarkup(result.leaderAfter ?? 'unknown')} after.</dd>
 </dl>
-${lost(result)}`;
+${lostWritesList(result)}`;
 }
 
 const prediction = ({ predicted }: SystemResult): string =>
-  predicted.maxMs === 0 ? predicted.why : `${span(predicted)}: ${predicted.why}`;
+  predicted.maxMs === 0 ? predicted.why : `${formatPredictedRange(predicted)}: ${predicted.why}`;
 
-function times({ phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures }: SystemResult): string {
+function timesTable({
+  phases,
+  outageMs,
+  twoPrimariesMs,
+  predicted,
+  targetMs,
+  asPredicted,
+  failures,
+}: SystemResult): string {
   const inside =
     asPredicted === null
       ? ''
       : asPredicted
         ? ' <small class="good">✓ inside</small>'
         : ' <small class="bad">✕ outside</small>';
-  const goesOn = predicted.maxMs === 0;
+  const expectsNoOutage = predicted.maxMs === 0;
   const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
   const line = (name: string, ms: number | null, expected = '', target = '', odd = '') =>
-    `<tr class="${odd}"><th scope="row">${name}</th><td class="n">${seconds(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
-  const range = `${escaped(span(predicted))}${inside}`;
+    `<tr class="${odd}"><th scope="row">${name}</th><td class="n">${formatDrillDuration(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
+  const range = `${escapeMarkup(formatPredictedRange(predicted))}${inside}`;
   return `<table class="times"><thead><tr><th></th><th class="n">measured</th><th>predicted</th><th class="n">target</th></tr></thead><tbody>
 ${line('Detected', phases.detectedMs)}
 ${line('Elected', phases.electedMs)}
-${line('Writable', phases.writableMs, goesOn ? '' : range, limit(targetMs), late ? 'odd' : '')}
+${line('Writable', phases.writableMs, expectsNoOutage ? '' : range, formatTimeLimit(targetMs), late ? 'odd' : '')}
 ${line('Redundant', phases.redundantMs)}
-${line('Outage', outageMs, goesOn ? range : '')}
+${line('Outage', outageMs, expectsNoOutage ? range : '')}
 ${twoPrimariesMs > 0 ? line('Two primaries', twoPrimariesMs, '', '', 'odd') : ''}
 </tbody></table>`;
 }
 
-function written({ writes }: SystemResult): string {
+function writesTable({ writes }: SystemResult): string {
   const old = writes.viaOldPrimary;
   const line = (name: string, all: number, through: number) =>
     `<tr><th scope="row">${name}</th><td class="n">${count(all)}</td><td class="n">${old.attempted === 0 ? '' : count(through)}</td></tr>`;
-  const read = (name: string, value: number | null, says: string, odd: boolean) =>
-    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? none : count(value)}</td><td class="says">${says}</td></tr>`;
+  const read = (name: string, value: number | null, explanation: string, odd: boolean) =>
+    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? none : count(value)}</td><td class="says">${explanation}</td></tr>`;
   return `<table class="written"><thead><tr><th></th><th class="n">writes</th><th class="n">${old.attempted === 0 ? '' : 'via old primary'}</th></tr></thead><tbody>
 ${line('Attempted', writes.attempted, old.attempted)}
 ${line('<i class="key acked"></i>Acknowledged', writes.acked, old.acked)}
@@ -61,7 +69,7 @@ ${read('Recovered', writes.recovered, 'indeterminate, read back', false)}
 </tbody></table>`;
 }
 
-function lost({ lostWrites, writes: { lost: number } }: SystemResult): string {
+function lostWritesList({ lostWrites, writes: { lost: number } }: SystemResult): string {
   if (lostWrites.length === 0) return '';
   const all = number ?? lostWrites.length;
   const title =
@@ -69,9 +77,9 @@ function lost({ lostWrites, writes: { lost: number } }: SystemResult): string {
   const lists = [...Map.groupBy(lostWrites, ({ member }) => member)].map(([member, writes]) => {
     const items = writes.map(
       ({ id, ackedMs }) =>
-        `<li><code>${escaped(id)}</code> <span>${ackedMs < 0 ? '−' : '+'}${seconds(Math.abs(ackedMs))}</span></li>`,
+        `<li><code>${escapeMarkup(id)}</code> <span>${ackedMs < 0 ? '−' : '+'}${formatDrillDuration(Math.abs(ackedMs))}</span></li>`,
     );
-    return `<p>Acknowledged by ${escaped(member)}, and when:</p><ul>${items.join('')}</ul>`;
+    return `<p>Acknowledged by ${escapeMarkup(member)}, and when:</p><ul>${items.join('')}</ul>`;
   });
   return `<details class="lost" open><summary>${title}</summary>${lists.join('')}</details>`;
 }

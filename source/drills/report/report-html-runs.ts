@@ -1,13 +1,13 @@
 import { count, none } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { takerOf } from '../measured.ts';
-import { figureNames, figures, type Spread, summary } from '../repeat.ts';
-import { seconds, span } from '../words.ts';
-import { escaped } from './markup.ts';
+import { writeTargetTitleOf } from '../measured.ts';
+import { drillMetricLabels, drillMetrics, type MetricSpread, summarizeRuns } from '../repeat.ts';
+import { formatDrillDuration, formatPredictedRange } from '../words.ts';
+import { escapeMarkup } from './markup.ts';
 
 /** Renders the minimum, median and maximum of each system's metrics, with a dot for every run. */
-export function spreads(reports: readonly DrillReport[]): string {
-  return summary(reports)
+export function renderMetricSpreads(reports: readonly DrillReport[]): string {
+  return summarizeRuns(reports)
     .systems.map((system) => {
       const results = reports.flatMap((report) => report.systems.filter((one) => one.system === system.system));
       const predictions = results.map((result) => result.predicted);
@@ -15,29 +15,31 @@ export function spreads(reports: readonly DrillReport[]): string {
         minMs: Math.min(...predictions.map(({ minMs }) => minMs)),
         maxMs: Math.max(...predictions.map(({ maxMs }) => maxMs)),
       };
-      const times = figureNames.filter(([figure]) => figure !== 'lost').map(([figure]) => system[figure]?.max ?? 0);
-      const most = Math.max(1, predicted.maxMs, ...times) * 1.04;
-      const lines = figureNames.flatMap(([figure, name]) => {
-        const one = system[figure];
-        if (one === null || (figure === 'twoPrimariesMs' && one.max === 0)) return [];
-        const write = figure === 'lost' ? count : seconds;
-        const band = figure === 'writableMs' && predicted.maxMs > 0 ? predicted : null;
-        const dots = results.map(figures[figure]).filter((value) => value !== null);
-        return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${write(one.min)}</td><td class="n median">${write(one.median)}</td><td class="n">${write(one.max)}</td><td class="strip">${figure === 'lost' ? '' : strip(dots, one, most, band)}</td></tr>`;
+      const times = drillMetricLabels
+        .filter(([metric]) => metric !== 'lost')
+        .map(([metric]) => system[metric]?.max ?? 0);
+      const scaleMaxMs = Math.max(1, predicted.maxMs, ...times) * 1.04;
+      const lines = drillMetricLabels.flatMap(([metric, name]) => {
+        const one = system[metric];
+        if (one === null || (metric === 'twoPrimariesMs' && one.max === 0)) return [];
+        const write = metric === 'lost' ? count : formatDrillDuration;
+        const band = metric === 'writableMs' && predicted.maxMs > 0 ? predicted : null;
+        const dots = results.map(drillMetrics[metric]).filter((value) => value !== null);
+        return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${write(one.min)}</td><td class="n median">${write(one.median)}</td><td class="n">${write(one.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, one, scaleMaxMs, band)}</td></tr>`;
       });
-      return `<section class="system"><h2>${takerOf(system.system)} <small>${reports.length} runs · predicted ${escaped(span(predicted))}</small></h2>
-<table class="spread"><thead><tr><th></th><th class="n">min</th><th class="n">median</th><th class="n">max</th><th class="strip">each run, from 0 to ${seconds(most)}</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
+      return `<section class="system"><h2>${writeTargetTitleOf(system.system)} <small>${reports.length} runs · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
+<table class="spread"><thead><tr><th></th><th class="n">min</th><th class="n">median</th><th class="n">max</th><th class="strip">each run, from 0 to ${formatDrillDuration(scaleMaxMs)}</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
     })
     .join('\n');
 }
 
 function strip(
   values: readonly number[],
-  { min, median, max }: Spread,
-  most: number,
+  { min, median, max }: MetricSpread,
+  scaleMaxMs: number,
   band: { readonly minMs: number; readonly maxMs: number } | null,
 ): string {
-  const at = (ms: number) => `${Math.round((ms / most) * 10_000) / 100}%`;
+  const at = (ms: number) => `${Math.round((ms / scaleMaxMs) * 10_000) / 100}%`;
   const predicted =
     band === null ? '' : `<i class="band" style="left:${at(band.minMs)};width:${at(band.maxMs - band.minMs)}"></i>`;
   const dots = values.map((ms) => `<i class="dot" style="left:${at(ms)}"></i>`).join('');
@@ -49,9 +51,9 @@ export function runsTable(reports: readonly DrillReport[], verdicts: Readonly<Re
   const lines = reports.map((report, index) => {
     const figures = report.systems.map(
       ({ system, phases, writes }) =>
-        `<span>${system} ${seconds(phases.writableMs)}, ${writes.lost === null ? 'lost not known' : `${count(writes.lost)} lost`}</span>`,
+        `<span>${system} ${formatDrillDuration(phases.writableMs)}, ${writes.lost === null ? 'lost not known' : `${count(writes.lost)} lost`}</span>`,
     );
-    return `<tr><td class="n"><a href="#run-${index + 1}">${index + 1}</a></td><td>${escaped(report.drill)}</td><td class="target">${escaped(report.target)}</td><td class="${report.verdict}"><span>${verdicts[report.verdict]}</span></td><td>${figures.length === 0 ? none : figures.join('<br>')}</td><td class="n started">${escaped(report.startedAt.slice(11, 19))}</td></tr>`;
+    return `<tr><td class="n"><a href="#run-${index + 1}">${index + 1}</a></td><td>${escapeMarkup(report.drill)}</td><td class="target">${escapeMarkup(report.target)}</td><td class="${report.verdict}"><span>${verdicts[report.verdict]}</span></td><td>${figures.length === 0 ? none : figures.join('<br>')}</td><td class="n started">${escapeMarkup(report.startedAt.slice(11, 19))}</td></tr>`;
   });
   return `<section class="runs"><h2>Runs</h2><table><thead><tr><th class="n"></th><th>drill</th><th class="target">target</th><th>verdict</th><th>writable after, lost</th><th class="n started">started (UTC)</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
 }

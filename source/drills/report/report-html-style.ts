@@ -1,5 +1,5 @@
 /** The report's CSS. It follows the reader's light or dark preference, and always prints in light colors. */
-export const style = `
+export const reportStylesheet = `
 :root { color-scheme: light dark;
   --paper: #fbfaf8; --card: #ffffff; --ink: #1f2429; --soft: #646c75; --rule: #e4e2dd; --fine: #f1efeb;
   --acked: #2f7f6c; --failed: #c4453c; --indeterminate: #d19a2e; --band: #4f6fd0; --mark: #1f2429;

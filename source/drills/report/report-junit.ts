@@ -1,11 +1,11 @@
-import { plain } from '../../base/format.ts';
-import { strandedWords } from '../../stack/stranded.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import { describeStrandedClients } from '../../stack/stranded.ts';
 import type { DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
-import { appFailures, appWords, cureWords, isFailing } from '../app/judge.ts';
+import { appFailures, describeAppResult, formatRemedies, isFailing } from '../app/judge.ts';
 import type { StepProblem } from '../repeat.ts';
-import { limit, seconds, span } from '../words.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../words.ts';
 import { overloadNotes } from './host-load.ts';
-import { escaped } from './markup.ts';
+import { escapeMarkup } from './markup.ts';
 
 type Case = {
   readonly name: string;
@@ -23,7 +23,7 @@ const outcomes = { passed: null, failed: 'failure', inconclusive: 'error', 'not-
  * drill is a suite with one case for healing and one per system, timed to the first durable write. "Not run" maps to
  * skipped, "inconclusive" to error.
  */
-export function junit(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
+export function formatJunit(reports: readonly DrillReport[], problems: readonly StepProblem[] = []): string {
   const suites = reports.map((report, index) => {
     const same = reports.filter(({ drill }) => drill === report.drill);
     const run = same.length > 1 ? ` (run ${same.indexOf(report) + 1})` : '';
@@ -36,13 +36,13 @@ export function junit(reports: readonly DrillReport[], problems: readonly StepPr
   const tookMs = suites.reduce((sum, { report }) => sum + lengthMs(report), 0);
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
-    `<testsuites${attributes({ name: 'paws-top drill', ...tally(all), time: time(tookMs) })}>`,
+    `<testsuites${attributes({ name: 'paws-top drill', ...tally(all), time: formatSeconds(tookMs) })}>`,
     ...suites.flatMap(({ report, index, run, cases }) => [
       `  <testsuite${attributes({
         name: `${report.drill}${run}`,
         ...tally(cases),
         skipped: String(cases.filter(({ outcome }) => outcome === 'skipped').length),
-        time: time(lengthMs(report)),
+        time: formatSeconds(lengthMs(report)),
         timestamp: report.startedAt,
         id: String(index),
         package: 'paws-top',
@@ -55,7 +55,7 @@ export function junit(reports: readonly DrillReport[], problems: readonly StepPr
         'system-out',
         [
           ...overloadNotes(report),
-          ...report.timeline.map(({ atMs, source, text }) => `${at(atMs)}  ${source}  ${plain(text)}`),
+          ...report.timeline.map(({ atMs, source, text }) => `${formatOffset(atMs)}  ${source}  ${sanitizeLine(text)}`),
         ],
         4,
       ),
@@ -86,7 +86,7 @@ function casesOf(report: DrillReport): Case[] {
           : unclear
             ? (['error', why] as const)
             : ([null, ''] as const);
-    return { name: result.system, took: result.phases.writableMs, outcome, said, out: lines(result) };
+    return { name: result.system, took: result.phases.writableMs, outcome, said, out: systemResultLines(result) };
   });
   for (const one of report.apps ?? []) {
     const { app, requests, failed, outageMs, backMs, ownMs } = one;
@@ -95,11 +95,13 @@ function casesOf(report: DrillReport): Case[] {
       name: app,
       took: backMs,
       outcome: failures.length > 0 ? 'failure' : isFailing(one) ? 'error' : null,
-      said: failures.length > 0 ? failures.join(' ') : appWords(one),
-      out: [`${requests} requests, ${failed} failed; outage ${seconds(outageMs)}, of that its own ${seconds(ownMs)}`],
+      said: failures.length > 0 ? failures.join(' ') : describeAppResult(one),
+      out: [
+        `${requests} requests, ${failed} failed; outage ${formatDrillDuration(outageMs)}, of that its own ${formatDrillDuration(ownMs)}`,
+      ],
     });
   }
-  const clients = [...strandedWords(report.stranded ?? []), ...cureWords(report)];
+  const clients = [...describeStrandedClients(report.stranded ?? []), ...formatRemedies(report)];
   if (clients.length > 0) cases.push({ name: 'clients', took: null, outcome: null, said: '', out: clients });
   if (report.injectedAt !== null || !report.healed)
     cases.push({
@@ -116,7 +118,7 @@ function casesOf(report: DrillReport): Case[] {
   return cases;
 }
 
-function lines({
+function systemResultLines({
   targetMs,
   predicted,
   phases,
@@ -128,14 +130,16 @@ function lines({
 }: SystemResult): string[] {
   const old = writes.viaOldPrimary;
   return [
-    `writable after ${seconds(phases.writableMs)}, predicted ${span(predicted)} (${predicted.why}), target ${limit(targetMs)}`,
-    `detected ${seconds(phases.detectedMs)}, elected ${seconds(phases.electedMs)}, redundant ${seconds(phases.redundantMs)}`,
-    `outage ${seconds(outageMs)}, two primaries for ${seconds(twoPrimariesMs)}`,
+    `writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)} (${predicted.why}), target ${formatTimeLimit(targetMs)}`,
+    `detected ${formatDrillDuration(phases.detectedMs)}, elected ${formatDrillDuration(phases.electedMs)}, redundant ${formatDrillDuration(phases.redundantMs)}`,
+    `outage ${formatDrillDuration(outageMs)}, two primaries for ${formatDrillDuration(twoPrimariesMs)}`,
     `leader ${rest.leaderBefore ?? 'unknown'}, then ${rest.leaderAfter ?? 'unknown'}`,
     `writes: ${writes.attempted} attempted, ${writes.acked} acknowledged, ${writes.failed} failed, ${writes.indeterminate} indeterminate`,
     `read back: ${writes.lost ?? 'unknown'} lost, ${writes.unexpected ?? 'unknown'} unexpected, ${writes.recovered ?? 'unknown'} recovered; ${writes.durability}`,
     `through the old primary: ${old.attempted} attempted, ${old.acked} acknowledged, ${old.failed} failed, ${old.indeterminate} indeterminate`,
-    ...lostWrites.map(({ id, member, ackedMs }) => `lost: ${id}, acknowledged by ${member} at ${at(ackedMs)}`),
+    ...lostWrites.map(
+      ({ id, member, ackedMs }) => `lost: ${id}, acknowledged by ${member} at ${formatOffset(ackedMs)}`,
+    ),
   ];
 }
 
@@ -150,7 +154,7 @@ function properties({
   systems,
   hostLoad,
 }: DrillReport): Record<string, string> {
-  const figures = systems.flatMap(({ system, phases, outageMs, writes }) => {
+  const metrics = systems.flatMap(({ system, phases, outageMs, writes }) => {
     const values = { writableMs: phases.writableMs, outageMs, lost: writes.lost };
     return Object.entries(values).map(
       ([name, value]) => [`${system}.${name}`, value === null ? '' : String(value)] as const,
@@ -166,25 +170,25 @@ function properties({
     why,
     injectedAt: injectedAt ?? '',
     ...load,
-    ...Object.fromEntries(figures),
+    ...Object.fromEntries(metrics),
   };
 }
 
 function caseLines({ name, took, outcome, said, out }: Case, drill: string, run: string): string[] {
-  const open = `    <testcase${attributes({ name: `${name}${run}`, classname: `paws-top.${drill}`, time: time(took ?? 0) })}`;
+  const open = `    <testcase${attributes({ name: `${name}${run}`, classname: `paws-top.${drill}`, time: formatSeconds(took ?? 0) })}`;
   if (outcome === null && out.length === 0) return [`${open}/>`];
   return [
     `${open}>`,
     ...(outcome === null
       ? []
-      : [`      <${outcome}${attributes({ message: said, type: outcome })}>${escaped(said)}</${outcome}>`]),
+      : [`      <${outcome}${attributes({ message: said, type: outcome })}>${escapeMarkup(said)}</${outcome}>`]),
     ...block('system-out', out, 6),
     '    </testcase>',
   ];
 }
 
 const block = (tag: string, texts: readonly string[], indent: number): string[] =>
-  texts.length === 0 ? [] : [`${' '.repeat(indent)}<${tag}>${texts.map(escaped).join('\n')}</${tag}>`];
+  texts.length === 0 ? [] : [`${' '.repeat(indent)}<${tag}>${texts.map(escapeMarkup).join('\n')}</${tag}>`];
 
 const tally = (cases: readonly Case[]) => ({
   tests: String(cases.length),
@@ -194,10 +198,10 @@ const tally = (cases: readonly Case[]) => ({
 
 const lengthMs = ({ startedAt, endedAt }: DrillReport): number =>
   Math.max(0, Date.parse(endedAt) - Date.parse(startedAt));
-const time = (ms: number): string => (ms / 1000).toFixed(3);
-const at = (ms: number): string => `${ms < 0 ? '-' : '+'}${time(Math.abs(ms))} s`;
+const formatSeconds = (ms: number): string => (ms / 1000).toFixed(3);
+const formatOffset = (ms: number): string => `${ms < 0 ? '-' : '+'}${formatSeconds(Math.abs(ms))} s`;
 
 const attributes = (values: Readonly<Record<string, string>>): string =>
   Object.entries(values)
-    .map(([name, value]) => ` ${name}="${escaped(plain(value))}"`)
+    .map(([name, value]) => ` ${name}="${escapeMarkup(sanitizeLine(value))}"`)
     .join('');

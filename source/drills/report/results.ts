@@ -1,14 +1,21 @@
 import { faultName, isNetworkFault } from '../../systems/kit/drills/fault-kinds.ts';
-import type { DrillPlan, DrillReport, Ledger, Prediction, Seen, SystemResult } from '../../systems/kit/drills/types.ts';
+import type {
+  DrillPlan,
+  DrillReport,
+  Ledger,
+  Prediction,
+  StackState,
+  SystemResult,
+} from '../../systems/kit/drills/types.ts';
 import { withApps } from '../app/judge.ts';
-import { type AppProbe, appResult } from '../app/probe.ts';
-import { judge, type Measurement } from '../judge.ts';
-import { epochOf, type Recorder } from '../recorder.ts';
+import { type AppProbe, measureApp } from '../app/probe.ts';
+import { judgeDrill, type Measurement } from '../judge.ts';
+import { type DrillRecorder, toEpochMs } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
-import { laneOf, outagesOf, tally } from './tally.ts';
+import { laneOf, outagesOf, tallyWrites } from './tally.ts';
 
 /** The data that a drill collected for one system. */
-export type Found = {
+export type SystemObservations = {
   readonly ledger: Ledger;
   /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
@@ -19,14 +26,14 @@ export type Found = {
   readonly full: boolean;
 };
 
-export type Outcome = {
+export type DrillRunData = {
   readonly plan: DrillPlan;
   readonly stack: string;
-  readonly recorder: Recorder;
-  readonly found: readonly Found[];
+  readonly recorder: DrillRecorder;
+  readonly found: readonly SystemObservations[];
   readonly probes?: readonly AppProbe[];
-  readonly before: Seen;
-  readonly after: Seen | null;
+  readonly before: StackState;
+  readonly after: StackState | null;
   readonly perSecond: number;
   /** When writing ended; monotonic ms. */
   readonly writtenUntil: number;
@@ -39,14 +46,14 @@ export type Outcome = {
 };
 
 const sliceMs = 100;
-const mostLost = 100;
+const maxLostWrites = 100;
 
 /** Builds the report of a drill whose faults were injected. Pure, except that it reads the clock. */
-export function reportOf(outcome: Outcome): DrillReport {
+export function buildDrillReport(outcome: DrillRunData): DrillReport {
   const { recorder, found, healed, healingAt, stopped, meddled, writtenUntil, perSecond, probes = [] } = outcome;
   const injectedAt = recorder.injectedAt() ?? performance.now();
   const measured = found.map((each) => measure(each, outcome, injectedAt));
-  const judgement = judge({
+  const judgement = judgeDrill({
     missing: [],
     stopped,
     meddled,
@@ -59,8 +66,8 @@ export function reportOf(outcome: Outcome): DrillReport {
     return { ...result, asPredicted, failures };
   });
   const report: DrillReport = {
-    ...headOf(outcome),
-    injectedAt: new Date(epochOf(injectedAt)).toISOString(),
+    ...reportHeaderOf(outcome),
+    injectedAt: new Date(toEpochMs(injectedAt)).toISOString(),
     healed,
     ...(healingAt === null ? {} : { healedMs: Math.round(healingAt - injectedAt) }),
     systems,
@@ -77,38 +84,51 @@ export function reportOf(outcome: Outcome): DrillReport {
   };
   return withApps(
     report,
-    probes.map((probe) => appResult(probe, times)),
+    probes.map((probe) => measureApp(probe, times)),
   );
 }
 
 /** Builds the report of a drill that injected no fault. `missing` lists the reasons as sentences. */
-export function notRun(plan: DrillPlan, stack: string, recorder: Recorder, missing: readonly string[]): DrillReport {
+export function buildNotRunReport(
+  plan: DrillPlan,
+  stack: string,
+  recorder: DrillRecorder,
+  missing: readonly string[],
+): DrillReport {
   const nothing = { stopped: false, meddled: false, healed: true, healingMs: null, systems: [] };
-  const { verdict, why } = judge({ ...nothing, missing });
+  const { verdict, why } = judgeDrill({ ...nothing, missing });
   const timeline = recorder.timeline();
-  return { ...headOf({ plan, stack, recorder }), injectedAt: null, healed: true, systems: [], timeline, verdict, why };
+  return {
+    ...reportHeaderOf({ plan, stack, recorder }),
+    injectedAt: null,
+    healed: true,
+    systems: [],
+    timeline,
+    verdict,
+    why,
+  };
 }
 
 /** Builds the report of an aborted drill: not run if nothing was injected, else inconclusive, or failed if not healed. */
-export function brokenOff(
+export function buildAbortedReport(
   plan: DrillPlan,
   stack: string,
-  recorder: Recorder,
+  recorder: DrillRecorder,
   { why, healed }: { readonly why: string; readonly healed: boolean },
 ): DrillReport {
-  const report = notRun(plan, stack, recorder, [why]);
+  const report = buildNotRunReport(plan, stack, recorder, [why]);
   const injectedAt = recorder.injectedAt();
   if (injectedAt === null && healed) return report;
   return {
     ...report,
-    injectedAt: injectedAt === null ? null : new Date(epochOf(injectedAt)).toISOString(),
+    injectedAt: injectedAt === null ? null : new Date(toEpochMs(injectedAt)).toISOString(),
     healed,
     verdict: healed ? 'inconclusive' : 'failed',
     why: healed ? report.why : `Not everything is healed. ${report.why}`,
   };
 }
 
-function headOf({ plan, stack, recorder }: Pick<Outcome, 'plan' | 'stack' | 'recorder'>) {
+function reportHeaderOf({ plan, stack, recorder }: Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>) {
   return {
     schema: 1,
     drill: plan.drill.id,
@@ -124,8 +144,8 @@ function headOf({ plan, stack, recorder }: Pick<Outcome, 'plan' | 'stack' | 'rec
 type Result = Omit<SystemResult, 'asPredicted' | 'failures'>;
 
 function measure(
-  { ledger, read, durability, stopsByMs, full }: Found,
-  { plan, recorder, before, after, perSecond, writtenUntil }: Outcome,
+  { ledger, read, durability, stopsByMs, full }: SystemObservations,
+  { plan, recorder, before, after, perSecond, writtenUntil }: DrillRunData,
   injectedAt: number,
 ): { readonly result: Result; readonly measurement: Measurement } {
   const { system } = ledger;
@@ -134,7 +154,7 @@ function measure(
   const attempts = ledger.attempts();
   const to = Math.max(injectedAt, writtenUntil);
   const fitful = plan.breaks.every(({ fault }) => isNetworkFault(fault));
-  const counted = tally({ attempts, read, injectedAt, from: recorder.begunAt, to, perSecond, fitful });
+  const counted = tallyWrites({ attempts, read, injectedAt, from: recorder.begunAt, to, perSecond, fitful });
   const { writes } = counted;
   const result: Result = {
     system,
@@ -144,7 +164,7 @@ function measure(
     outageMs: round(counted.outageMs),
     writes: { ...writes, durability },
     lostWrites: counted.lost
-      .slice(0, mostLost)
+      .slice(0, maxLostWrites)
       .map(({ id, member, ackedAt }) => ({ id, member, ackedMs: Math.round(ackedAt - injectedAt) })),
     twoPrimariesMs: Math.round(counted.twoPrimariesMs),
     leaderBefore: leaderOf(before.report, system),

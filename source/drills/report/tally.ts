@@ -1,7 +1,7 @@
-import type { Attempt, Counts, Lane } from '../../systems/kit/drills/types.ts';
+import type { WriteAttempt, WriteCounts, WriteLane } from '../../systems/kit/drills/types.ts';
 
 type History = {
-  readonly attempts: readonly Attempt[];
+  readonly attempts: readonly WriteAttempt[];
   /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
   /** null if no fault was injected; the whole period is then evaluated. */
@@ -14,15 +14,15 @@ type History = {
   readonly fitful?: boolean;
 };
 
-export type Tally = {
+export type WriteTally = {
   readonly outageMs: number | null;
   /** When writes recovered, in monotonic ms; null if they did not recover or the time is unknown. */
   readonly writableAt: number | null;
-  readonly writes: Counts & {
+  readonly writes: WriteCounts & {
     readonly lost: number | null;
     readonly unexpected: number | null;
     readonly recovered: number | null;
-    readonly viaOldPrimary: Counts;
+    readonly viaOldPrimary: WriteCounts;
   };
   readonly lost: readonly { readonly id: string; readonly member: string; readonly ackedAt: number }[];
   readonly twoPrimariesMs: number;
@@ -36,57 +36,65 @@ type Ack = { readonly id: string; readonly member: string; readonly at: number }
  * was read but was never attempted or definitely failed. Without a final read, these counts and the outage are null,
  * and any acknowledgement counts as writable, durable or not.
  */
-export function tally({ attempts, read, injectedAt, from, to, perSecond = 20, fitful = false }: History): Tally {
+export function tallyWrites({
+  attempts,
+  read,
+  injectedAt,
+  from,
+  to,
+  perSecond = 20,
+  fitful = false,
+}: History): WriteTally {
   const acks = acksOf(attempts);
   const lost = read === null ? [] : acks.filter(({ id }) => !read.has(id));
-  const lasting = read === null ? acks : acks.filter(({ id }) => read.has(id));
-  const gaps = gapsBetween(lasting, to).filter(({ end }) => end >= (injectedAt ?? from));
+  const durable = read === null ? acks : acks.filter(({ id }) => read.has(id));
+  const gaps = gapsBetween(durable, to).filter(({ end }) => end >= (injectedAt ?? from));
   const longest = gaps.reduce<Gap | null>(
-    (most, gap) => (most === null || length(gap) > length(most) ? gap : most),
+    (longestSoFar, gap) => (longestSoFar === null || length(gap) > length(longestSoFar) ? gap : longestSoFar),
     null,
   );
   const stopped =
-    longest !== null && length(longest) > excusedMs(perSecond) && (longest.open || !fitful) ? longest : null;
+    longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !fitful) ? longest : null;
   return {
     outageMs: read === null || longest === null ? null : length(longest),
-    writableAt: writableAt(lasting, stopped, injectedAt ?? from),
+    writableAt: writableAt(durable, stopped, injectedAt ?? from),
     writes: {
       ...countAttempts(attempts),
       lost: read === null ? null : lost.length,
       unexpected: read === null ? null : unexpectedIn(read, attempts),
-      recovered: read === null ? null : attempts.filter((one) => isOpen(one) && read.has(one.id)).length,
+      recovered: read === null ? null : attempts.filter((one) => isIndeterminate(one) && read.has(one.id)).length,
       viaOldPrimary: countAttempts(attempts.filter((one) => one.viaOld && isAfter(one, injectedAt))),
     },
     lost: lost.map(({ id, member, at }) => ({ id, member, ackedAt: at })),
-    twoPrimariesMs: sideBySideMs(acks, injectedAt),
+    twoPrimariesMs: splitBrainMs(acks, injectedAt),
   };
 }
 
 /** The longest gap between acknowledgements that does not count as an outage. */
-const excusedMs = (perSecond: number): number => Math.max(250, 5 * (1000 / perSecond));
+const toleratedGapMs = (perSecond: number): number => Math.max(250, 5 * (1000 / perSecond));
 
 /** Returns the intervals in which no write was acknowledged, up to `to` (the end of writing). */
-export const outagesOf = (attempts: readonly Attempt[], to: number, perSecond: number): readonly Gap[] =>
-  gapsBetween(acksOf(attempts), to).filter((gap) => length(gap) > excusedMs(perSecond));
+export const outagesOf = (attempts: readonly WriteAttempt[], to: number, perSecond: number): readonly Gap[] =>
+  gapsBetween(acksOf(attempts), to).filter((gap) => length(gap) > toleratedGapMs(perSecond));
 
 /** Counts attempts by outcome. Attempts still in flight count as indeterminate. */
-function countAttempts(attempts: readonly Attempt[]): Counts {
-  const count = (wanted: (attempt: Attempt) => boolean) => attempts.filter(wanted).length;
+function countAttempts(attempts: readonly WriteAttempt[]): WriteCounts {
+  const count = (wanted: (attempt: WriteAttempt) => boolean) => attempts.filter(wanted).length;
   return {
     attempted: attempts.length,
     acked: count(({ outcome }) => outcome === 'acked'),
     failed: count(({ outcome }) => outcome === 'failed'),
-    indeterminate: count(isOpen),
+    indeterminate: count(isIndeterminate),
   };
 }
 
-const isOpen = ({ outcome }: Attempt): boolean => outcome === null || outcome === 'indeterminate';
+const isIndeterminate = ({ outcome }: WriteAttempt): boolean => outcome === null || outcome === 'indeterminate';
 
 /** Excludes attempts that ended before the injection: their target was still the current primary. */
-const isAfter = ({ endedAt }: Attempt, injectedAt: number | null): boolean =>
+const isAfter = ({ endedAt }: WriteAttempt, injectedAt: number | null): boolean =>
   endedAt === null || injectedAt === null || endedAt >= injectedAt;
 
-function acksOf(attempts: readonly Attempt[]): Ack[] {
+function acksOf(attempts: readonly WriteAttempt[]): Ack[] {
   return attempts
     .flatMap(({ id, member, endedAt, outcome }) =>
       outcome === 'acked' && endedAt !== null ? [{ id, member, at: endedAt }] : [],
@@ -94,7 +102,7 @@ function acksOf(attempts: readonly Attempt[]): Ack[] {
     .sort((one, other) => one.at - other.at);
 }
 
-function unexpectedIn(read: ReadonlySet<string>, attempts: readonly Attempt[]): number {
+function unexpectedIn(read: ReadonlySet<string>, attempts: readonly WriteAttempt[]): number {
   const possible = new Set(attempts.filter(({ outcome }) => outcome !== 'failed').map(({ id }) => id));
   return [...read].filter((id) => !possible.has(id)).length;
 }
@@ -120,7 +128,7 @@ function writableAt(acks: readonly Ack[], stopped: Gap | null, since: number): n
  * followed by another from the new primary. A switchover and later switchback therefore does not count. Returns 0 if
  * several members accepted writes before the injection (as in etcd), because such a system has no primary.
  */
-function sideBySideMs(acks: readonly Ack[], injectedAt: number | null): number {
+function splitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
   const before = new Set(acks.filter(({ at }) => injectedAt === null || at < injectedAt).map(({ member }) => member));
   if (before.size > 1) return 0;
   const members = [...new Set(acks.map(({ member }) => member))]; // in the order of their first acknowledgement
@@ -147,15 +155,18 @@ type LaneOptions = {
  * Counts attempts per time slice as an application would see them: acknowledged writes by arrival time, others by send
  * time. Writes to the old primary are ignored once another member acknowledges, as they no longer reflect availability.
  */
-export function laneOf(attempts: readonly Attempt[], { from, to = from, sliceMs, injectedAt }: LaneOptions): Lane {
+export function laneOf(
+  attempts: readonly WriteAttempt[],
+  { from, to = from, sliceMs, injectedAt }: LaneOptions,
+): WriteLane {
   const lane = { acked: [] as number[], failed: [] as number[], indeterminate: [] as number[] };
   const lengthen = (slices: number) => {
     for (const counts of Object.values(lane)) while (counts.length < slices) counts.push(0);
   };
   lengthen(Math.ceil((to - from) / sliceMs));
-  const olds = new Set(attempts.filter(({ viaOld }) => viaOld).map(({ member }) => member));
-  const successor = acksOf(attempts).find(({ member, at }) => at >= injectedAt && !olds.has(member));
-  const movedOnAt = olds.size === 0 ? Number.POSITIVE_INFINITY : (successor?.at ?? Number.POSITIVE_INFINITY);
+  const oldPrimaries = new Set(attempts.filter(({ viaOld }) => viaOld).map(({ member }) => member));
+  const successor = acksOf(attempts).find(({ member, at }) => at >= injectedAt && !oldPrimaries.has(member));
+  const movedOnAt = oldPrimaries.size === 0 ? Number.POSITIVE_INFINITY : (successor?.at ?? Number.POSITIVE_INFINITY);
   for (const { outcome, sentAt, endedAt, viaOld } of attempts) {
     const at = outcome === 'acked' ? (endedAt ?? sentAt) : sentAt;
     if (outcome === null || at < from || (viaOld && at > movedOnAt)) continue;

@@ -4,24 +4,24 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { isRunning } from '../is-running.ts';
-import { lastLines, type Run, type RunOptions } from '../run.ts';
-import { act } from '../setup/setup-act.ts';
+import { lastLines, type RunSubprocess, type SubprocessOptions } from '../run.ts';
+import { runSetupAction } from '../setup/setup-act.ts';
 import { debianMirror } from '../setup/setup-apt.ts';
 import type { Machine } from '../setup/setup-machine.ts';
 import { aptInstall } from '../setup/setup-plan.ts';
 
 const debianImage = 'debian:trixie-slim';
 /** Uses its own name because the image built by mmdebstrap is not the official Debian image. */
-const ownImage = 'paws-top/base:trixie';
+const localImage = 'paws-top/base:trixie';
 /** If the image can be built locally, building beats waiting for a slow registry. Otherwise pulling is the only option. */
-const pullDeadlineMs = { makeable: 20_000, else: 300_000 };
+const pullTimeoutMs = { makeable: 20_000, else: 300_000 };
 const treePrefix = 'base-image-';
 
 export type BaseImageOptions = {
   /** The value of PAWS_BASE_IMAGE; undefined if it is not set. */
   readonly wanted: string | undefined;
-  readonly cli: Run;
-  readonly run: Run;
+  readonly cli: RunSubprocess;
+  readonly run: RunSubprocess;
   readonly machine: Machine;
   /** The folder in which the root filesystem is built; needs about 500 MB for a minute. */
   readonly workFolder: string;
@@ -29,20 +29,20 @@ export type BaseImageOptions = {
   /** Called repeatedly with the current step of the running subprocess. */
   readonly onDetail?: ((text: string) => void) | undefined;
   /** A root filesystem build that is already running. The caller that started it must end it. */
-  readonly tree?: BaseTree | null;
+  readonly tree?: RootfsBuild | null;
   readonly signal?: AbortSignal | undefined;
 };
 
 /** Identifies the base image for comparisons. The official and the locally built Debian image are equivalent: both give ''. */
 export function baseKind(wanted: string | undefined): string {
-  return wanted === undefined || wanted === debianImage || wanted === ownImage ? '' : wanted;
+  return wanted === undefined || wanted === debianImage || wanted === localImage ? '' : wanted;
 }
 
 /** The apt packages needed to build a base image. */
 export const baseImagePackages = ['mmdebstrap', 'debian-archive-keyring'] as const;
 
 /** A Debian root filesystem being built as a tar archive. The build can start before an engine is available. */
-export type BaseTree = {
+export type RootfsBuild = {
   /** The archive's path. */
   readonly archive: Promise<string>;
   /** Stops the build if it is still running and removes its files. */
@@ -50,7 +50,7 @@ export type BaseTree = {
 };
 
 /** Starts building the root filesystem. Requires mmdebstrap to be installed. */
-export function beginTree(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tree'>): BaseTree {
+export function startRootfsBuild(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tree'>): RootfsBuild {
   const ended = new AbortController();
   const signal = AbortSignal.any([ended.signal, ...(options.signal === undefined ? [] : [options.signal])]);
   const folder = newFolder(options);
@@ -76,27 +76,27 @@ export function beginTree(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tr
 export async function ensureBaseImage(options: BaseImageOptions): Promise<string> {
   const { wanted, cli, run, say, signal } = options;
   if (wanted !== undefined && wanted !== '' && wanted !== debianImage) return wanted;
-  for (const name of [debianImage, ownImage]) {
+  for (const name of [debianImage, localImage]) {
     if ((await cli(['image', 'inspect', '--format', '{{.Id}}', name], { signal })).exitCode === 0) return name;
   }
-  const makeable = options.machine.root && options.machine.has.apt;
-  const why = await pull(options, makeable ? pullDeadlineMs.makeable : pullDeadlineMs.else);
+  const canBuild = options.machine.root && options.machine.has.apt;
+  const why = await pull(options, canBuild ? pullTimeoutMs.makeable : pullTimeoutMs.else);
   if (why === null) return debianImage;
-  if (!makeable) throw cannotMake(why);
-  say(`${debianImage} cannot be pulled; making ${ownImage} instead`);
+  if (!canBuild) throw baseImageUnavailableError(why);
+  say(`${debianImage} cannot be pulled; making ${localImage} instead`);
   const begun = (await options.tree?.archive.catch(() => null)) ?? null;
   if (begun !== null) {
     await importTree(options, begun);
-    return ownImage;
+    return localImage;
   }
   if ((await run(['mmdebstrap', '--version'])).exitCode === 127) await installMmdebstrap(options);
-  const tree = beginTree(options);
+  const tree = startRootfsBuild(options);
   try {
     await importTree(options, await tree.archive);
   } finally {
     await tree.end();
   }
-  return ownImage;
+  return localImage;
 }
 
 /** Pulls the Debian image; returns null on success, else the reason. Gives up once the local build has finished. */
@@ -123,7 +123,7 @@ async function pull({ cli, say, signal, tree }: BaseImageOptions, timeoutMs: num
 
 async function newFolder({ run, workFolder }: Pick<BaseImageOptions, 'run' | 'workFolder'>): Promise<string> {
   await mkdir(workFolder, { recursive: true, mode: 0o700 });
-  for (const name of await readdir(workFolder)) if (isLeft(name)) await removeTree(run, join(workFolder, name));
+  for (const name of await readdir(workFolder)) if (isAbandoned(name)) await removeTree(run, join(workFolder, name));
   return mkdtemp(join(workFolder, `${treePrefix}${process.pid}-`));
 }
 
@@ -142,13 +142,13 @@ async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tre
   };
   // The engine creates /dev for each container.
   const made = ['mmdebstrap', '--variant=minbase', '--skip=output/dev', ...settings, 'trixie', archive];
-  await must(run, [...made, ...(mirror === null ? [] : [mirror])], { signal, onLine, env: { TMPDIR: folder } });
+  await runOrThrow(run, [...made, ...(mirror === null ? [] : [mirror])], { signal, onLine, env: { TMPDIR: folder } });
   return archive;
 }
 
 async function importTree({ cli, say, signal }: BaseImageOptions, archive: string): Promise<void> {
-  say(`importing it as ${ownImage}`);
-  await must(cli, ['import', archive, ownImage], { signal });
+  say(`importing it as ${localImage}`);
+  await runOrThrow(cli, ['import', archive, localImage], { signal });
 }
 
 /** As in Debian's official image, dpkg skips the fsync per file: after a crash the image is simply rebuilt. */
@@ -158,15 +158,15 @@ const unneeded = ['/usr/share/doc/*', '/usr/share/man/*', '/usr/share/info/*', '
 
 async function installMmdebstrap(options: BaseImageOptions): Promise<void> {
   options.say('installing mmdebstrap with apt-get');
-  for (const action of aptInstall(baseImagePackages)) await act(options, action, 'rejected');
+  for (const action of aptInstall(baseImagePackages)) await runSetupAction(options, action, 'rejected');
 }
 
 /** Detects a build folder left by an interrupted run. The folder name contains the PID of its creator. */
-const isLeft = (name: string): boolean =>
+const isAbandoned = (name: string): boolean =>
   name.startsWith(treePrefix) && !isRunning(Number.parseInt(name.slice(treePrefix.length), 10));
 
 /** A killed mmdebstrap leaves /proc, /sys and /dev mounted in its folder; never delete through these mounts. */
-async function removeTree(run: Run, folder: string): Promise<void> {
+async function removeTree(run: RunSubprocess, folder: string): Promise<void> {
   if (!existsSync(folder)) return; // already removed
   const trees = (await readdir(folder)).filter((name) => name.startsWith('mmdebstrap.'));
   const mounts = trees.flatMap((tree) => ['proc', 'sys', 'dev'].map((name) => join(folder, tree, name)));
@@ -174,20 +174,20 @@ async function removeTree(run: Run, folder: string): Promise<void> {
   await run(['rm', '--recursive', '--force', '--one-file-system', folder]); // the next run removes any leftovers
 }
 
-async function must(run: Run, argv: readonly string[], options: RunOptions): Promise<void> {
+async function runOrThrow(run: RunSubprocess, argv: readonly string[], options: SubprocessOptions): Promise<void> {
   const result = await run(argv, options);
   if (result.exitCode === 0) return;
   throw new StackError('rejected', `\`${argv[0]} ${argv[1] ?? ''}\` failed:\n${lastLines(result, 10)}`);
 }
 
-function cannotMake(why: string): StackError {
+function baseImageUnavailableError(why: string): StackError {
   return new StackError(
     'precondition',
     [
       `the base image ${debianImage} cannot be pulled (${why}). Either run again when a registry can be reached, name an image`,
       'of Debian trixie that you have with PAWS_BASE_IMAGE=…, or make one on a Debian machine:',
       '  sudo apt-get install -y mmdebstrap',
-      `  sudo mmdebstrap --variant=minbase trixie | docker import - ${ownImage}`,
+      `  sudo mmdebstrap --variant=minbase trixie | docker import - ${localImage}`,
     ].join('\n'),
   );
 }

@@ -8,25 +8,29 @@ import type { Compose } from './compose.ts';
  */
 export async function wouldRecreate(compose: Compose, services: readonly string[]): Promise<readonly string[]> {
   if (services.length === 0) return [];
-  const steps = await foreseen(compose, ['create', '--no-build', '--pull', 'never', ...services]);
+  const steps = await dryRun(compose, ['create', '--no-build', '--pull', 'never', ...services]);
   return steps.flatMap(({ container, step }) => (step === 'Recreate' ? [container] : []));
 }
 
 /** Whether the command would also start or recreate other containers, such as this container's dependencies. */
-export async function touchesOthers(compose: Compose, words: readonly string[], container: string): Promise<boolean> {
-  const steps = await foreseen(compose, words);
+export async function affectsOtherContainers(
+  compose: Compose,
+  args: readonly string[],
+  container: string,
+): Promise<boolean> {
+  const steps = await dryRun(compose, args);
   // While a container is being recreated, it has a temporary name that ends with its real name.
   return steps.some(
     (each) => ['Recreate', 'Creating', 'Starting'].includes(each.step) && !each.container.endsWith(container),
   );
 }
 
-async function foreseen(
+async function dryRun(
   compose: Compose,
-  words: readonly string[],
+  args: readonly string[],
 ): Promise<readonly { readonly container: string; readonly step: string }[]> {
-  const said = await compose(['--dry-run', ...words]);
-  if (said.exitCode !== 0) throw new StackError('rejected', `Compose can't tell: ${lastLines(said, 1)}`);
-  const lines = [...`${said.stdout}\n${said.stderr}`.matchAll(/Container (\S+)\s+(\w+)\s*$/gm)];
+  const result = await compose(['--dry-run', ...args]);
+  if (result.exitCode !== 0) throw new StackError('rejected', `Compose can't tell: ${lastLines(result, 1)}`);
+  const lines = [...`${result.stdout}\n${result.stderr}`.matchAll(/Container (\S+)\s+(\w+)\s*$/gm)];
   return lines.map(([, container = '', step = '']) => ({ container, step }));
 }

@@ -47,7 +47,7 @@ export function parseComposeFile(
 ): ComposeFile | null {
   const raw = overrides
     .map((one) => parseYaml(one))
-    .reduce<unknown>((base, over) => merged(base, over), parseYaml(text));
+    .reduce<unknown>((base, over) => mergeConfig(base, over), parseYaml(text));
   if (!isRecord(raw) || !isRecord(raw.services)) return null;
   const services = Object.entries(raw.services).map(([name, body]) =>
     serviceOf(name, isRecord(body) ? body : {}, variables),
@@ -65,7 +65,7 @@ export function parseComposeFile(
 }
 
 /** Whether the file uses features that only Compose itself can resolve: include, extends, !reset or !override. */
-export const isForCompose = (text: string): boolean =>
+export const needsComposeToResolve = (text: string): boolean =>
   /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
 
 /** Returns the profiles that the file defines, in file order. */
@@ -75,10 +75,10 @@ export function profilesOf(file: ComposeFile): string[] {
 
 /** The services that a profile starts. */
 export const servicesOf = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
-  servicesOfAll(file, profile === null ? [] : [profile]);
+  servicesOfProfiles(file, profile === null ? [] : [profile]);
 
 /** Returns the services that these profiles start; `*` selects all profiles. */
-export const servicesOfAll = ({ services }: ComposeFile, active: readonly string[]): readonly ComposeService[] =>
+export const servicesOfProfiles = ({ services }: ComposeFile, active: readonly string[]): readonly ComposeService[] =>
   services.filter(
     ({ profiles }) => profiles.length === 0 || active.includes('*') || profiles.some((each) => active.includes(each)),
   );
@@ -90,7 +90,7 @@ function serviceOf(name: string, body: Record<string, unknown>, variables: Varia
     name,
     profiles: list(body.profiles).map(text),
     image: body.image === undefined ? null : text(body.image),
-    argv: [...words(body.entrypoint), ...words(body.command)].map(text),
+    argv: [...toArgv(body.entrypoint), ...toArgv(body.command)].map(text),
     environment: Object.fromEntries(environment.map(([key, value]) => [key, text(value)])),
     labels: Object.fromEntries(Object.entries(pairs(body.labels)).map(([key, value]) => [key, text(value)])),
     ports: list(body.ports).flatMap((port) => portOf(port, variables)),
@@ -170,11 +170,11 @@ function bytesOf(text: string): number | null {
 }
 
 /** Merges like Compose (compose-spec, 13-merge.md): maps by key; lists are appended, except command and entrypoint. */
-function merged(base: unknown, over: unknown, key = ''): unknown {
+function mergeConfig(base: unknown, over: unknown, key = ''): unknown {
   if (over === null || over === undefined) return base;
   if (key === 'environment' || key === 'labels') return { ...pairs(base), ...pairs(over) };
   if (isRecord(base) && isRecord(over)) {
-    const changed = Object.entries(over).map(([name, value]) => [name, merged(base[name], value, name)]);
+    const changed = Object.entries(over).map(([name, value]) => [name, mergeConfig(base[name], value, name)]);
     return { ...base, ...Object.fromEntries(changed) };
   }
   const adds = Array.isArray(base) && Array.isArray(over) && key !== 'command' && key !== 'entrypoint';
@@ -192,7 +192,7 @@ function pairs(value: unknown): Record<string, string> {
   );
 }
 
-function words(value: unknown): string[] {
+function toArgv(value: unknown): string[] {
   return typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : list(value).map(String);
 }
 

@@ -24,7 +24,7 @@ export type ComposeFiles = {
  * Returns all files that a container was created from, according to its Compose labels; null if the labels are missing.
  * Recreating the container from fewer files would lose the volumes and ports of an override.
  */
-export function filesBehind(labels: ContainerDetails['labels']): ComposeFiles | null {
+export function composeFilesFromLabels(labels: ContainerDetails['labels']): ComposeFiles | null {
   const label = (name: string) => labels[`com.docker.compose.project.${name}`] || null;
   const folder = label('working_dir');
   // podman-compose stores the paths as typed, so they may be relative.
@@ -39,13 +39,13 @@ export function filesBehind(labels: ContainerDetails['labels']): ComposeFiles | 
   return { path, overrides, folder: folder ?? dirname(path), envFiles: paths('environment_file') };
 }
 
-export const filesAt = (path: string): ComposeFiles => ({
+export const composeFilesAt = (path: string): ComposeFiles => ({
   path,
   overrides: [],
   folder: dirname(path),
   envFiles: null,
 });
-export const shippedFiles = (folder: string): ComposeFiles => filesAt(join(folder, 'compose.yaml'));
+export const shippedFiles = (folder: string): ComposeFiles => composeFilesAt(join(folder, 'compose.yaml'));
 
 /** Reads the compose files, and the env files that supply defaults for unset variables. @throws StackError `usage` */
 export async function readComposeFiles(

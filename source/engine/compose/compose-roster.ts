@@ -1,22 +1,25 @@
 import { StackError } from '../../base/errors.ts';
-import { type ComposeFile, type ComposeService, profilesOf, servicesOf, servicesOfAll } from './compose-file.ts';
+import { type ComposeFile, type ComposeService, profilesOf, servicesOf, servicesOfProfiles } from './compose-file.ts';
 
 /** The profile inferred from the existing containers, and the services expected in it. */
-export type Roster = { readonly profile: string | null; readonly expected: readonly ComposeService[] };
+export type ComposeRoster = { readonly profile: string | null; readonly expected: readonly ComposeService[] };
 
 /**
  * Infers the active profile: the smallest one that includes every service with an existing container. Services not in
  * the file are ignored. If no container exists or no profile fits, the profile is null and only existing services are
  * expected. `active` (COMPOSE_PROFILES in the project's `.env`) takes precedence if it covers all existing services.
  */
-export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: readonly string[] = []): Roster {
+export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: readonly string[] = []): ComposeRoster {
   const known = new Set([...existing].filter((name) => file.services.some((service) => service.name === name)));
   if (known.size === 0) return { profile: null, expected: [] };
-  const hasAll = ({ expected }: Roster) =>
+  const hasAll = ({ expected }: ComposeRoster) =>
     [...known].every((name) => expected.some((service) => service.name === name));
   const [first = null, ...more] = active;
-  const told = { profile: more.length > 0 || first === '*' ? null : first, expected: servicesOfAll(file, active) };
-  if (first !== null && hasAll(told)) return told;
+  const configured = {
+    profile: more.length > 0 || first === '*' ? null : first,
+    expected: servicesOfProfiles(file, active),
+  };
+  if (first !== null && hasAll(configured)) return configured;
   const fitting = [null, ...profilesOf(file)]
     .map((profile) => ({ profile, expected: servicesOf(file, profile) }))
     .filter(hasAll)
@@ -28,6 +31,6 @@ export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: 
 export function requireProfile(file: ComposeFile, profile: string): void {
   const allowed = profilesOf(file);
   if (allowed.includes(profile)) return;
-  const those = allowed.length === 0 ? 'the compose file has no profiles' : `allowed are ${allowed.join(', ')}`;
-  throw new StackError('usage', `unknown profile "${profile}"; ${those}`);
+  const hint = allowed.length === 0 ? 'the compose file has no profiles' : `allowed are ${allowed.join(', ')}`;
+  throw new StackError('usage', `unknown profile "${profile}"; ${hint}`);
 }

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Compose, composeStep, requireSuccess } from './compose.ts';
 
-const mostTries = 5;
-const againMs = 1_000;
+const maxAttempts = 5;
+const retryDelayMs = 1_000;
 
 /**
  * Starts containers with Compose. Retries on transient conflicts, such as an address still held by a container that was
@@ -31,9 +31,9 @@ export async function startContainers(
       onLine: (line) => onDetail(composeStep(line, project) ?? ''),
     });
     if (result.exitCode === 0) return;
-    if (tries === mostTries || !/conflict|already in use|is not running|no such container/i.test(result.stderr)) {
+    if (tries === maxAttempts || !/conflict|already in use|is not running|no such container/i.test(result.stderr)) {
       requireSuccess(result, 'starting the containers');
     }
-    await sleep(againMs, undefined, signal === undefined ? {} : { signal });
+    await sleep(retryDelayMs, undefined, signal === undefined ? {} : { signal });
   }
 }

@@ -7,12 +7,12 @@ export type Variables = Readonly<Record<string, string | undefined>>;
 export function interpolate(text: string, variables: Variables): string {
   return text.replace(
     /\$(?:(\$)|(\w+)|\{(\w+)(?:(:?)([-+?])([^}]*))?\})/g,
-    (_, dollar, bare, name, colon, kind, word) => {
+    (_, dollar, bare, name, colon, kind, operand) => {
       if (dollar !== undefined) return '$';
       const value = variables[bare ?? name];
-      const given = value !== undefined && !(colon === ':' && value === '');
-      if (kind === '-') return given ? value : word;
-      if (kind === '+') return given ? word : '';
+      const isSet = value !== undefined && !(colon === ':' && value === '');
+      if (kind === '-') return isSet ? value : operand;
+      if (kind === '+') return isSet ? operand : '';
       return value ?? '';
     },
   );

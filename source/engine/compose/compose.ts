@@ -1,10 +1,10 @@
 import { existsSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { createRun, lastLines, type Run, type RunOptions, type RunResult } from '../run.ts';
+import { createRun, lastLines, type RunResult, type RunSubprocess, type SubprocessOptions } from '../run.ts';
 import { composeDir } from './compose-dir.ts';
-import { type ComposeFile, isForCompose, parseComposeFile } from './compose-file.ts';
-import { type ComposeFiles, filesAt, readComposeFiles, shippedFiles } from './compose-files.ts';
+import { type ComposeFile, needsComposeToResolve, parseComposeFile } from './compose-file.ts';
+import { type ComposeFiles, composeFilesAt, readComposeFiles, shippedFiles } from './compose-files.ts';
 import type { Variables } from './compose-variables.ts';
 import { secretsFile } from './secrets.ts';
 
@@ -35,11 +35,11 @@ export async function openComposeProject(options: {
   readonly composeFile: string | ComposeFiles | null;
   readonly env: NodeJS.ProcessEnv;
   readonly shipped?: string;
-  readonly run?: Run;
+  readonly run?: RunSubprocess;
 }): Promise<ComposeProject> {
   const { composeFile } = options;
   const shipped = shippedFiles(options.shipped ?? composeDir());
-  const files = typeof composeFile === 'string' ? filesAt(resolve(composeFile)) : (composeFile ?? shipped);
+  const files = typeof composeFile === 'string' ? composeFilesAt(resolve(composeFile)) : (composeFile ?? shipped);
   const { path, overrides, folder } = files;
   const own = path === shipped.path;
   const { texts, envFiles, defaults } = await readComposeFiles(files, options.env);
@@ -52,10 +52,10 @@ export async function openComposeProject(options: {
   };
   const [text = '', ...more] = texts;
   const { run = createRun(options.env) } = options;
-  const whole = own || !texts.some(isForCompose);
-  const file = whole
+  const canParseDirectly = own || !texts.some(needsComposeToResolve);
+  const file = canParseDirectly
     ? parseComposeFile(text, variables, more)
-    : await askCompose(run, { ...files, envFiles, name: named });
+    : await resolveWithCompose(run, { ...files, envFiles, name: named });
   if (file === null) throw new StackError('usage', `${path} is not a compose file`);
   const name = named ?? normalised(file.name ?? basename(folder));
   return { name, path, overrides, folder, envFiles, own, file, variables };
@@ -69,37 +69,39 @@ function normalised(name: string): string {
     .replace(/^[_-]+/, '');
 }
 
-type Place = Pick<ComposeProject, 'path' | 'overrides' | 'folder' | 'envFiles'> & { readonly name: string | null };
+type ProjectLocation = Pick<ComposeProject, 'path' | 'overrides' | 'folder' | 'envFiles'> & {
+  readonly name: string | null;
+};
 
 /** Lets Compose itself merge and interpolate the files. @throws StackError `precondition` */
-async function askCompose(run: Run, place: Place): Promise<ComposeFile | null> {
+async function resolveWithCompose(run: RunSubprocess, place: ProjectLocation): Promise<ComposeFile | null> {
   const compose = await findCompose(run);
   if (compose === null)
     throw new StackError('precondition', `only Compose can read ${place.path}, and there is no Compose v2 here`);
   // Enable all profiles, or Compose omits the services of inactive ones.
-  const argv = [...compose.command, ...placeOf(place), '--profile', '*', 'config', '--format', 'json'];
-  const said = await run(argv, { cwd: place.folder, timeoutMs: 20_000 });
-  if (said.exitCode === 0) return parseComposeFile(said.stdout, {});
+  const argv = [...compose.command, ...projectArgsOf(place), '--profile', '*', 'config', '--format', 'json'];
+  const result = await run(argv, { cwd: place.folder, timeoutMs: 20_000 });
+  if (result.exitCode === 0) return parseComposeFile(result.stdout, {});
   // Compose's error output is not shown because it may quote a secret.
   throw new StackError('precondition', `Compose can't read ${place.path}; \`docker compose config\` there says why`);
 }
 
 /** The Compose arguments that select a project and its files. */
-const placeOf = ({ name, folder, path, overrides, envFiles }: Place): readonly string[] => [
+const projectArgsOf = ({ name, folder, path, overrides, envFiles }: ProjectLocation): readonly string[] => [
   ...['--project-directory', folder],
   ...(name === null ? [] : ['--project-name', name]),
   ...[path, ...overrides].flatMap((each) => ['--file', each]),
   ...envFiles.flatMap((each) => ['--env-file', each]),
 ];
 
-export type Compose = (args: readonly string[], options?: RunOptions) => Promise<RunResult>;
+export type Compose = (args: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
 
 /**
  * Returns a Compose runner for one project, with `profiles` enabled. `command` comes from `findCompose`. Unset required
  * variables get a placeholder value, because `down` must work even when the secrets are gone.
  */
-export function composeOf(
-  run: Run,
+export function createComposeRunner(
+  run: RunSubprocess,
   options: {
     readonly command: readonly string[];
     readonly project: ComposeProject;
@@ -110,15 +112,17 @@ export function composeOf(
   const { project } = options;
   const secrets = secretsFile(options.env, project.name);
   const given = existsSync(secrets) && project.own;
-  const fillers = given ? [] : project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
+  const unsetVariables = given
+    ? []
+    : project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
   const env = {
-    ...Object.fromEntries(project.own ? fillers.map((name) => [name, 'not-given']) : []),
+    ...Object.fromEntries(project.own ? unsetVariables.map((name) => [name, 'not-given']) : []),
     ...(project.own ? { PAWS_PROJECT: project.name } : {}),
   };
   const argv = [
     ...options.command,
     ...['--ansi', 'never', '--progress', 'plain'],
-    ...placeOf({ ...project, envFiles: [...project.envFiles, ...(given ? [secrets] : [])] }),
+    ...projectArgsOf({ ...project, envFiles: [...project.envFiles, ...(given ? [secrets] : [])] }),
     ...options.profiles.flatMap((profile) => ['--profile', profile]),
   ];
   return (args, runOptions = {}) =>
@@ -151,7 +155,7 @@ const pluginFolders = [
  * Finds the Compose v2 command and its version; null if it is not installed. Tries `docker compose` first, then runs
  * the plugin as a standalone program, for when the CLI does not find the plugin or there is no CLI (Podman).
  */
-export async function findCompose(run: Run): Promise<{ command: readonly string[]; version: string } | null> {
+export async function findCompose(run: RunSubprocess): Promise<{ command: readonly string[]; version: string } | null> {
   const candidates = [
     ['docker', 'compose'],
     ['docker-compose'],

@@ -69,7 +69,7 @@ function copiesOf(line: string): readonly string[] {
   return line
     .split(/\s+/)
     .slice(1, -1)
-    .filter((word) => !word.startsWith('--'));
+    .filter((argument) => !argument.startsWith('--'));
 }
 
 async function hashPath(hash: ReturnType<typeof createHash>, folder: string, path: string): Promise<void> {

@@ -4,11 +4,11 @@ type Building = { readonly service: string; readonly name: string };
  * Returns a parser that turns parallel build output into a progress text (`1 of 4 built; fetching postgresql-15`), or
  * null if a line changes nothing. The classic builder does not name the image, so only its current step is reported.
  */
-export function buildProgress(images: readonly Building[]): (line: string) => string | null {
+export function createBuildProgressParser(images: readonly Building[]): (line: string) => string | null {
   const built = new Set<string>();
   let last = '';
   return (line) => {
-    if (line.startsWith('Step ')) return buildStep(line);
+    if (line.startsWith('Step ')) return parseBuildStep(line);
     const made = /^#\d+ naming to \S+ .*done/.test(line)
       ? images.find(({ name }) => line.includes(`/${name}`))
       : undefined;
@@ -23,7 +23,7 @@ export function buildProgress(images: readonly Building[]): (line: string) => st
 }
 
 /** Extracts the current step from a line of BuildKit or classic builder output; null for any other line. */
-export function buildStep(line: string): string | null {
+export function parseBuildStep(line: string): string | null {
   const classic = /^Step (\d+\/\d+) : (.*)/.exec(line);
   if (classic !== null) return `${classic[1]} ${classic[2]}`;
   const buildKit = /^#\d+ \[([^\]]+)\] (.*)/.exec(line);

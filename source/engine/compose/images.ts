@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { StackError } from '../../base/errors.ts';
-import { lastLines, type Run } from '../run.ts';
+import { lastLines, type RunSubprocess } from '../run.ts';
 import { stateDir, writePrivately } from '../state-dir.ts';
 import { baseKind } from './base-image.ts';
 import type { Compose, ComposeProject } from './compose.ts';
 import type { ComposeService } from './compose-file.ts';
 import { contextHash } from './images-context.ts';
-import { buildProgress } from './images-progress.ts';
+import { createBuildProgressParser } from './images-progress.ts';
 import { contextLabel } from './shipped.ts';
 
 export type ImageState = {
@@ -23,7 +23,7 @@ export const classicBuilder = { DOCKER_BUILDKIT: '0' } as const;
 export async function imageStates(options: {
   readonly project: ComposeProject;
   readonly services: readonly ComposeService[];
-  readonly cli: Run;
+  readonly cli: RunSubprocess;
 }): Promise<readonly ImageState[]> {
   const base = baseKind(options.project.variables.PAWS_BASE_IMAGE);
   const needed = new Set(options.services.map((service) => service.image));
@@ -31,7 +31,7 @@ export async function imageStates(options: {
     (service) => service.buildTarget !== null && service.image !== null && needed.has(service.image),
   );
   if (built.length === 0) return [];
-  const present = await labelsOf(
+  const present = await imageLabelsOf(
     options.cli,
     built.map((service) => service.image ?? ''),
   );
@@ -68,7 +68,7 @@ export async function buildImages(options: {
   const changes = images.map(
     ({ service, hash }) => `  ${service}: { ${order}build: { labels: { ${contextLabel}: "${hash}" } } }`,
   );
-  const progress = buildProgress(images);
+  const progress = createBuildProgressParser(images);
   const log: string[] = [];
   const result = await options.compose(['--file', '-', 'build', ...images.map(({ service }) => service)], {
     input: ['services:', ...changes, ''].join('\n'),
@@ -90,12 +90,15 @@ export async function buildImages(options: {
  * Prunes paws-top images that a newer build replaced (untagged and unused), so they do not fill the disk. A failure
  * only wastes disk space and is not reported.
  */
-export async function removeReplaced(cli: Run, signal?: AbortSignal): Promise<void> {
+export async function pruneReplacedImages(cli: RunSubprocess, signal?: AbortSignal): Promise<void> {
   await cli(['image', 'prune', '--force', '--filter', `label=${contextLabel}`], { signal, timeoutMs: 30_000 });
 }
 
 /** Returns the labels of each listed image that exists, keyed by name and tag. */
-export async function labelsOf(cli: Run, names: readonly string[]): Promise<Map<string, Record<string, string>>> {
+export async function imageLabelsOf(
+  cli: RunSubprocess,
+  names: readonly string[],
+): Promise<Map<string, Record<string, string>>> {
   // The command fails if an image is missing, but still prints the others.
   const { stdout } = await cli(['image', 'inspect', ...names]);
   const images: { RepoTags?: string[]; Config?: { Labels?: Record<string, string> | null } }[] = JSON.parse(

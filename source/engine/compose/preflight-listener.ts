@@ -1,14 +1,14 @@
 import { readdirSync, readlinkSync } from 'node:fs';
-import { readText } from '../surroundings.ts';
+import { readTextOrNull } from '../surroundings.ts';
 
 /** Describes the process listening on a local TCP port, such as `redis-server (pid 812)`; null if unknown. Linux only. */
 export function listenerOn(port: number): string | null {
   const inodes = new Set(
-    ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((path) => listeningInodes(readText(path) ?? '', port)),
+    ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((path) => listeningInodes(readTextOrNull(path) ?? '', port)),
   );
   if (inodes.size === 0) return null;
   const pid = entries('/proc').find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
-  return pid === undefined ? null : `${readText(`/proc/${pid}/comm`)?.trim() ?? '?'} (pid ${pid})`;
+  return pid === undefined ? null : `${readTextOrNull(`/proc/${pid}/comm`)?.trim() ?? '?'} (pid ${pid})`;
 }
 
 /** Socket inodes in state LISTEN (0A) on a port, from /proc/net/tcp (proc_net_tcp.rst). */

@@ -70,7 +70,7 @@ function dotted(hex: string): number[] {
 }
 
 /** Whether two IPv4 networks share an address; false for anything else (IPv6, malformed). */
-export function overlaps(a: string, b: string): boolean {
+export function cidrsOverlap(a: string, b: string): boolean {
   const [first, second] = [rangeOf(a), rangeOf(b)];
   return first !== null && second !== null && first.start <= second.end && second.start <= first.end;
 }

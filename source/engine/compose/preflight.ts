@@ -4,10 +4,10 @@ import type { ContainerDetails } from '../types.ts';
 import type { ComposeProject } from './compose.ts';
 import { type ComposeService, servicesOf } from './compose-file.ts';
 import { listenerOn } from './preflight-listener.ts';
-import { type EngineNetwork, hostRoutes, overlaps } from './preflight-network.ts';
+import { cidrsOverlap, type EngineNetwork, hostRoutes } from './preflight-network.ts';
 
 /** A problem that would prevent the stack from starting. The message includes the remedy. */
-export type Finding = {
+export type PreflightProblem = {
   readonly id: 'port' | 'subnet' | 'memory' | 'disk';
   readonly message: string;
   /**
@@ -18,7 +18,7 @@ export type Finding = {
   readonly proxied?: true;
 };
 
-export type Preflight = {
+export type PreflightInput = {
   readonly project: ComposeProject;
   readonly profile: string | null;
   readonly services: readonly ComposeService[];
@@ -35,29 +35,29 @@ export type Preflight = {
 };
 
 /** Checks ports, subnets, memory and disk space before starting the stack. Returns the problems found. */
-export async function preflight(facts: Preflight): Promise<readonly Finding[]> {
+export async function preflight(facts: PreflightInput): Promise<readonly PreflightProblem[]> {
   const disk = facts.local && facts.dataFolder !== null ? await freeBytes(facts.dataFolder) : null;
   return [
-    ...(await portFindings(facts)),
-    ...subnetFindings(facts, facts.local ? hostRoutes() : []),
-    ...memoryFindings(facts),
-    ...diskFindings(disk, facts),
+    ...(await findPortConflicts(facts)),
+    ...findSubnetConflicts(facts, facts.local ? hostRoutes() : []),
+    ...checkFreeMemory(facts),
+    ...checkFreeDisk(disk, facts),
   ];
 }
 
-export async function portFindings({
+export async function findPortConflicts({
   project,
   services,
   containers,
   local,
-}: Pick<Preflight, 'project' | 'services' | 'containers' | 'local'>): Promise<Finding[]> {
+}: Pick<PreflightInput, 'project' | 'services' | 'containers' | 'local'>): Promise<PreflightProblem[]> {
   const ours = containers.filter(({ container }) => container.project === project.name);
   const others = containers.filter(({ container }) => container.project !== project.name);
   const wanted = services.flatMap((service) => service.ports.map((port) => ({ ...port, service: service.name })));
   const isOurs = (hostPort: number) => publisherOf(ours, hostPort) !== null;
   const findings = wanted
     .filter(({ hostPort }) => !isOurs(hostPort))
-    .map(async ({ hostPort, hostIp, service, variable }): Promise<Finding[]> => {
+    .map(async ({ hostPort, hostIp, service, variable }): Promise<PreflightProblem[]> => {
       const container = publisherOf(others, hostPort);
       if (container === null && (!local || (await canListen(hostIp, hostPort)))) return [];
       const holder = container === null ? listenerOn(hostPort) : `container ${container}`;
@@ -102,10 +102,10 @@ async function freePortAbove(port: number, host: string): Promise<number> {
 }
 
 /** Finds engine networks and local routes that overlap the project's subnets. */
-export function subnetFindings(
-  { project, networks }: Pick<Preflight, 'project' | 'networks'>,
+export function findSubnetConflicts(
+  { project, networks }: Pick<PreflightInput, 'project' | 'networks'>,
   routes: readonly { readonly cidr: string; readonly device: string }[],
-): Finding[] {
+): PreflightProblem[] {
   const bridges = new Set(networks.map(({ bridge }) => bridge));
   // Podman's Docker-compatible API does not report bridge names.
   const isPodmans = (device: string, cidr: string): boolean =>
@@ -121,7 +121,7 @@ export function subnetFindings(
       .map(({ cidr, device }) => ({ cidr, holder: `this machine's route over ${device}` })),
   ];
   return project.file.subnets.flatMap(({ cidr, variable }) => {
-    const clash = others.find((other) => overlaps(other.cidr, cidr));
+    const clash = others.find((other) => cidrsOverlap(other.cidr, cidr));
     if (clash === undefined) return [];
     const remedy =
       variable === null
@@ -135,7 +135,7 @@ export function subnetFindings(
 
 function freePrefix(taken: readonly string[]): string {
   const free = [31, 30, 29, 27, 26, 25, 24, 23, 22, 21, 20, 19].find(
-    (second) => !taken.some((cidr) => overlaps(cidr, `172.${second}.0.0/16`)),
+    (second) => !taken.some((cidr) => cidrsOverlap(cidr, `172.${second}.0.0/16`)),
   );
   return free === undefined ? '10.123' : `172.${free}`;
 }
@@ -144,9 +144,9 @@ function freePrefix(taken: readonly string[]): string {
  * Checks that there is enough memory for the services that are not running yet. They are estimated at a quarter of
  * their memory limits, as measured (the full stack used 0.6 GB of 2.5 GB).
  */
-export function memoryFindings(
-  facts: Pick<Preflight, 'project' | 'profile' | 'services' | 'containers' | 'availableBytes'>,
-): Finding[] {
+export function checkFreeMemory(
+  facts: Pick<PreflightInput, 'project' | 'profile' | 'services' | 'containers' | 'availableBytes'>,
+): PreflightProblem[] {
   const { project, services, containers, availableBytes } = facts;
   if (availableBytes === null) return [];
   const running = new Set(
@@ -160,11 +160,11 @@ export function memoryFindings(
       .reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
   const need = needed(services);
   if (need <= availableBytes) return [];
-  const least = servicesOf(project.file, 'minimal');
+  const minimalServices = servicesOf(project.file, 'minimal');
   const hint =
-    facts.profile !== 'minimal' && needed(least) > 0 && needed(least) <= availableBytes
-      ? `; minimal needs ${megabytes(needed(least))}: paws-top up minimal`
-      : `; free some memory${facts.profile === 'minimal' ? '' : ` (minimal needs ${megabytes(needed(least))})`}`;
+    facts.profile !== 'minimal' && needed(minimalServices) > 0 && needed(minimalServices) <= availableBytes
+      ? `; minimal needs ${megabytes(needed(minimalServices))}: paws-top up minimal`
+      : `; free some memory${facts.profile === 'minimal' ? '' : ` (minimal needs ${megabytes(needed(minimalServices))})`}`;
   const what = facts.profile === null ? 'the stack' : `the profile "${facts.profile}"`;
   return [
     {
@@ -175,10 +175,10 @@ export function memoryFindings(
 }
 
 /** Checks free disk space. A build temporarily needs 2 GB (base image, packages, stages); running needs little. */
-export function diskFindings(
+export function checkFreeDisk(
   free: number | null,
-  { willBuild, dataFolder }: Pick<Preflight, 'willBuild' | 'dataFolder'>,
-): Finding[] {
+  { willBuild, dataFolder }: Pick<PreflightInput, 'willBuild' | 'dataFolder'>,
+): PreflightProblem[] {
   const need = (willBuild ? 2_048 : 512) * 1024 ** 2;
   if (free === null || free >= need) return [];
   const message = `${dataFolder} has ${megabytes(free)} free and about ${megabytes(need)} are needed${willBuild ? ' to build the images' : ''}; free some space (docker system prune removes what no container uses)`;

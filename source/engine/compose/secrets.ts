@@ -4,9 +4,9 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { StackError } from '../../base/errors.ts';
-import { chosen } from '../address.ts';
+import { startupEnvVars } from '../address.ts';
 import { stateDir, writePrivately } from '../state-dir.ts';
-import { readText } from '../surroundings.ts';
+import { readTextOrNull } from '../surroundings.ts';
 import type { ContainerDetails, Engine } from '../types.ts';
 import type { ComposeFile } from './compose-file.ts';
 import type { Variables } from './compose-variables.ts';
@@ -18,23 +18,24 @@ export type SecretsSource = 'kept' | 'recovered' | 'made' | 'completed' | 'none-
  * that `down --volumes` on the remote engine does not delete the passwords of a local project with the same name.
  */
 export function secretsFile(env: NodeJS.ProcessEnv, project: string): string {
-  const far = env[chosen.farEngine]?.replace('ssh://', '').replaceAll(/[^\w.@-]+/g, '_');
-  return join(stateDir(env, project), far ? `secrets.${far}.env` : 'secrets.env');
+  const remoteEngine = env[startupEnvVars.farEngine]?.replace('ssh://', '').replaceAll(/[^\w.@-]+/g, '_');
+  return join(stateDir(env, project), remoteEngine ? `secrets.${remoteEngine}.env` : 'secrets.env');
 }
 
-type Where = Pick<Engine, 'address' | 'local'> & { readonly machine: { readonly name: string } };
+type EngineIdentity = Pick<Engine, 'address' | 'local'> & { readonly machine: { readonly name: string } };
 
 /** Marks the engine that the file is named for. TCP and forwarded engines share the file and are listed in `.engines`. */
-const own = '.';
-const userAt = ({ address, local, machine }: Where): string =>
-  local || address.startsWith('ssh://') ? own : machine.name;
+const defaultEngineKey = '.';
+const engineKeyOf = ({ address, local, machine }: EngineIdentity): string =>
+  local || address.startsWith('ssh://') ? defaultEngineKey : machine.name;
 
-const usersOf = (path: string): Set<string> =>
-  new Set(existsSync(path) ? (readText(`${path}.engines`)?.match(/.+/g) ?? [own]) : []);
+const readEngineKeys = (path: string): Set<string> =>
+  new Set(existsSync(path) ? (readTextOrNull(`${path}.engines`)?.match(/.+/g) ?? [defaultEngineKey]) : []);
 
-async function keepUsers(path: string, users: ReadonlySet<string>): Promise<void> {
-  if ([...users].every((user) => user === own)) await rm(`${path}.engines`, { force: true });
-  else await writePrivately(`${path}.engines`, `${[...users].join('\n')}\n`);
+async function writeEngineKeys(path: string, engineKeys: ReadonlySet<string>): Promise<void> {
+  if ([...engineKeys].every((engineKey) => engineKey === defaultEngineKey))
+    await rm(`${path}.engines`, { force: true });
+  else await writePrivately(`${path}.engines`, `${[...engineKeys].join('\n')}\n`);
 }
 
 /**
@@ -46,7 +47,7 @@ export async function ensureSecrets(options: {
   readonly file: ComposeFile;
   readonly project: string;
   readonly env: NodeJS.ProcessEnv;
-  readonly engine: Where;
+  readonly engine: EngineIdentity;
   /** Variables set by the user, which take precedence in Compose. */
   readonly given: Variables;
   /** The project's containers. */
@@ -56,7 +57,7 @@ export async function ensureSecrets(options: {
 }): Promise<SecretsSource> {
   const path = secretsFile(options.env, options.project);
   const kept = await readSecrets(path);
-  await keepUsers(path, usersOf(path).add(userAt(options.engine)));
+  await writeEngineKeys(path, readEngineKeys(path).add(engineKeyOf(options.engine)));
   const missing = options.file.requiredVariables.filter(
     (name) => options.given[name] === undefined && kept?.[name] === undefined,
   );
@@ -66,22 +67,22 @@ export async function ensureSecrets(options: {
   const lost = missing.filter((name) => recovered[name] === undefined);
   if (lost.length > 0 && kept === null) {
     const volumes = await options.volumes();
-    if (volumes.length > 0) throw lostSecrets(options.project, path, volumes);
+    if (volumes.length > 0) throw lostSecretsError(options.project, path, volumes);
   }
-  const made = Object.fromEntries(lost.map((name) => [name, randomBytes(16).toString('hex')]));
+  const generated = Object.fromEntries(lost.map((name) => [name, randomBytes(16).toString('hex')]));
   const found = Object.fromEntries(missing.flatMap((name) => (recovered[name] ? [[name, recovered[name]]] : [])));
-  await writePrivately(path, textOf({ ...kept, ...found, ...made }));
+  await writePrivately(path, textOf({ ...kept, ...found, ...generated }));
   if (lost.length === 0) return 'recovered';
   return kept === null ? 'made' : 'completed';
 }
 
 /** Deletes a project's secrets after its data was removed, unless the project still has data on another engine. */
-export async function removeSecrets(env: NodeJS.ProcessEnv, project: string, engine: Where): Promise<void> {
+export async function removeSecrets(env: NodeJS.ProcessEnv, project: string, engine: EngineIdentity): Promise<void> {
   const path = secretsFile(env, project);
-  const users = usersOf(path);
-  users.delete(userAt(engine));
-  await keepUsers(path, users);
-  if (users.size === 0) await rm(path, { force: true });
+  const engineKeys = readEngineKeys(path);
+  engineKeys.delete(engineKeyOf(engine));
+  await writeEngineKeys(path, engineKeys);
+  if (engineKeys.size === 0) await rm(path, { force: true });
 }
 
 /** Recovers secrets from container environments, using the compose file's mapping of variables to environment keys. */
@@ -132,7 +133,7 @@ function quoted(name: string, value: string): string {
   );
 }
 
-function lostSecrets(project: string, path: string, volumes: readonly string[]): StackError {
+function lostSecretsError(project: string, path: string, volumes: readonly string[]): StackError {
   const some = volumes.slice(0, 3).join(', ') + (volumes.length > 3 ? ` and ${volumes.length - 3} more` : '');
   return new StackError(
     'precondition',

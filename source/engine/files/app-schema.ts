@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type App, appsIn } from '../../base/app.ts';
+import { type App, parseApps } from '../../base/app.ts';
 import { StackError } from '../../base/errors.ts';
 import { mappingOr, oneOrMany } from './validate.ts';
 
@@ -19,7 +19,7 @@ const detailed = z.strictObject({
 const app = mappingOr(detailed, z.string('must be a URL, or a mapping with url or command')).transform(
   (value, context): readonly App[] => {
     try {
-      return appsIn(value, (message, key) => {
+      return parseApps(value, (message, key) => {
         context.issues.push({ code: 'custom', message, input: value, path: key === undefined ? [] : [key] });
         throw new StackError('usage', message);
       });

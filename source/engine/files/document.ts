@@ -1,6 +1,6 @@
 import { type Alias, isAlias, isMap, isNode, isScalar, isSeq, type Node, visit, type YAMLError } from 'yaml';
 import { StackError } from '../../base/errors.ts';
-import { clip, plain } from '../../base/format.ts';
+import { clip, sanitizeLine } from '../../base/format.ts';
 import { type FailAt, maxDepth, parseBounded } from './bounded-yaml.ts';
 
 /** The keys and list indexes that lead to a value. */
@@ -30,7 +30,7 @@ export const isMapping = (value: unknown): value is Mapping =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Quotes and shortens a value from the file for use in a message. */
-export const quote = (word: unknown): string => `"${clip(plain(String(word).slice(0, 200)), 60)}"`;
+export const quote = (value: unknown): string => `"${clip(sanitizeLine(String(value).slice(0, 200)), 60)}"`;
 
 /**
  * Parses a user's YAML file. Errors never quote values, which may be secrets. `isVerbatim` selects scalars to keep as
@@ -84,7 +84,7 @@ export function parseUserDocument(
       return items;
     }
     if (!isMap(node)) return null;
-    const [entries, places, own] = [new Map<string, unknown>(), new Map<PropertyKey, number>(), new Set<string>()];
+    const [entries, keyOffsets, own] = [new Map<string, unknown>(), new Map<PropertyKey, number>(), new Set<string>()];
     for (const [index, pair] of node.items.entries()) {
       const keyAt = offsetOf(pair.key) ?? at;
       const keyNode = isAlias(pair.key) ? targets.get(pair.key) : pair.key;
@@ -99,7 +99,7 @@ export function parseUserDocument(
           if (!isMapping(merged)) return failAt(keyAt, '"<<" must refer to a mapping');
           for (const name of Object.keys(merged).filter((each) => !entries.has(each))) {
             entries.set(name, merged[name]);
-            places.set(name, offsets.get(merged)?.get(name) ?? keyAt);
+            keyOffsets.set(name, offsets.get(merged)?.get(name) ?? keyAt);
           }
         }
         continue;
@@ -107,10 +107,10 @@ export function parseUserDocument(
       if (own.has(key) && duplicates.size < 10) duplicates.set(keyAt, `duplicate key ${quote(key)}`);
       own.add(key);
       entries.set(key, convert(pair.value, [...path, key], depth + 1, entry));
-      places.set(key, keyAt);
+      keyOffsets.set(key, keyAt);
     }
     const mapping = Object.fromEntries(entries);
-    offsets.set(mapping, places);
+    offsets.set(mapping, keyOffsets);
     return mapping;
   }
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { hostOf } from '../../base/members.ts';
 import { sslModes } from '../../base/ssl-modes.ts';
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { ReceiverKind } from '../../commands/flag-table.ts';
 import { appsSchema } from './app-schema.ts';
 import { mappingOr, oneOrMany } from './validate.ts';
@@ -77,7 +77,7 @@ export const systemSchemas = {
   sentinel: system,
   haproxy: system,
   pgbouncer: system,
-} satisfies Record<System, unknown>;
+} satisfies Record<SystemName, unknown>;
 
 const role = z.enum([...Object.keys(systemSchemas), 'backend', 'none']);
 const service = mappingOr(

@@ -3,19 +3,19 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { atHost } from '../../base/topology.ts';
 import type { Engine, EngineEvent } from '../types.ts';
-import { type Host, unlessOurs } from './host.ts';
+import { type Host, ignoreStackError } from './host.ts';
 
 const retryMs = 1_000;
 
 /** Adds the host to the container name and converts the timestamp from the host's clock to the local clock. */
-const asOurs = (event: EngineEvent, host: Host, aheadMs: number): EngineEvent => ({
+const toLocalEvent = (event: EngineEvent, host: Host, aheadMs: number): EngineEvent => ({
   ...event,
   name: event.name && atHost(event.name, host.view().name),
   at: event.at - aheadMs,
 });
 
 /** Merges all hosts' events; fails when the last host is lost. `opened` fires again when a host drops or reconnects. */
-export async function* eventsOf(
+export async function* mergeHostEvents(
   hosts: readonly Host[],
   stopped: AbortSignal,
   opened: () => void,
@@ -28,19 +28,19 @@ export async function* eventsOf(
   function changed(host: Host): void {
     if (signal.aborted) return;
     awaited.delete(host);
-    if (hosts.every((one) => one.view().problem !== null)) all.destroy(allLost(hosts));
+    if (hosts.every((one) => one.view().problem !== null)) all.destroy(allHostsLostError(hosts));
     else if (awaited.size === 0) opened();
   }
 
   async function listen(host: Host, engine: Engine): Promise<void> {
     const until = AbortSignal.any([signal, host.standing()]);
     const { ms } = await engine.skew();
-    for await (const event of engine.events(until, () => changed(host))) all.write(asOurs(event, host, ms));
+    for await (const event of engine.events(until, () => changed(host))) all.write(toLocalEvent(event, host, ms));
   }
 
   async function follow(host: Host): Promise<void> {
     while (!signal.aborted) {
-      if ((await host.engine().catch(unlessOurs)) !== null) {
+      if ((await host.engine().catch(ignoreStackError)) !== null) {
         await host.tried((engine) => listen(host, engine));
         changed(host);
       }
@@ -58,15 +58,15 @@ export async function* eventsOf(
   }
 }
 
-export async function happenedOn(hosts: readonly Host[], since: number, until: number): Promise<EngineEvent[]> {
+export async function pastEventsOnHosts(hosts: readonly Host[], since: number, until: number): Promise<EngineEvent[]> {
   const each = hosts.map((host) =>
     host.tried(async (engine) => {
       const { ms } = await engine.skew();
-      return (await engine.happened(since + ms, until + ms)).map((event) => asOurs(event, host, ms));
+      return (await engine.happened(since + ms, until + ms)).map((event) => toLocalEvent(event, host, ms));
     }),
   );
   return (await Promise.all(each)).flatMap((events) => events ?? []).sort((a, b) => a.at - b.at);
 }
 
-export const allLost = (hosts: readonly Host[]): StackError =>
+export const allHostsLostError = (hosts: readonly Host[]): StackError =>
   new StackError('no-engine', [...new Set(hosts.map((host) => host.view().problem?.message))].join('; '));

@@ -1,28 +1,28 @@
 import { type Problem, StackError, toProblem } from '../../base/errors.ts';
-import { hostIn } from '../address.ts';
+import { engineHostOf } from '../address.ts';
 import type { ContainerDetails, Engine, HostView } from '../types.ts';
 
 /** One engine of a multi-host stack, whether currently reachable or not. */
 export type Host = {
   readonly address: string;
   /** The host's last known name and containers. */
-  readonly known: Known;
+  readonly known: HostCache;
   view(): HostView;
   /** The most recent engine connection; null if the host was never connected. */
   last(): Engine | null;
   /** Returns the engine, reconnecting if necessary. @throws StackError `no-engine` naming the host */
   engine(): Promise<Engine>;
   /** Runs a request, but returns null instead of throwing if the host is down (immediately if already known to be down). */
-  tried<T>(ask: (engine: Engine) => Promise<T>): Promise<T | null>;
+  tried<T>(request: (engine: Engine) => Promise<T>): Promise<T | null>;
   /** Returns a signal that is aborted when the current connection is lost. */
   standing(): AbortSignal;
   close(): void;
 };
 
-type Known = { name: string | null; readonly containers: Map<string, ContainerDetails> };
+type HostCache = { name: string | null; readonly containers: Map<string, ContainerDetails> };
 
 /** Cached by address for the life of the process, so an unreachable host's containers stay known to later connections. */
-const remembered = new Map<string, Known>();
+const remembered = new Map<string, HostCache>();
 
 /** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */
 export function createHost(address: string, connect: () => Promise<Engine>, nameFor: (own: string) => string): Host {
@@ -30,17 +30,17 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
   remembered.set(address, known);
   let last: Engine | null = null;
   let connecting: Promise<Engine> | null = null;
-  let standing = new AbortController();
+  let connectionLost = new AbortController();
   let problem: Problem | null = { kind: 'timeout', message: 'it has not answered yet', cause: null, tookMs: null };
   let since = Date.now();
   let closed = false;
-  const name = (): string => known.name ?? hostIn(address) ?? address;
+  const name = (): string => known.name ?? engineHostOf(address) ?? address;
 
-  function lose(error: unknown): void {
+  function markDown(error: unknown): void {
     if (!(error instanceof StackError)) throw error;
     if (problem === null) since = Date.now();
     problem = toProblem(error);
-    standing.abort();
+    connectionLost.abort();
   }
 
   async function reconnect(): Promise<Engine> {
@@ -48,11 +48,11 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
       const found = await connect();
       last?.close();
       if (closed) found.close();
-      [last, problem, since, standing] = [found, null, Date.now(), new AbortController()];
+      [last, problem, since, connectionLost] = [found, null, Date.now(), new AbortController()];
       known.name ??= nameFor(found.machine.name);
       return found;
     } catch (cause) {
-      lose(cause);
+      markDown(cause);
       throw new StackError('no-engine', `host ${name()} does not answer`, { cause });
     } finally {
       connecting = null;
@@ -71,19 +71,19 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
     view: () => ({ name: name(), since, problem }),
     last: () => last,
     engine,
-    async tried(ask) {
-      const asked = last;
-      if (problem !== null || asked === null) {
+    async tried(request) {
+      const usedEngine = last;
+      if (problem !== null || usedEngine === null) {
         // Reconnect in the background for the next request.
-        if (!closed) engine().catch(unlessOurs);
+        if (!closed) engine().catch(ignoreStackError);
         return null;
       }
-      return ask(asked).catch((error: unknown) => {
-        if (asked === last) lose(error);
+      return request(usedEngine).catch((error: unknown) => {
+        if (usedEngine === last) markDown(error);
         return null;
       });
     },
-    standing: () => standing.signal,
+    standing: () => connectionLost.signal,
     close() {
       closed = true;
       last?.close();
@@ -92,7 +92,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
 }
 
 /** Swallows a StackError, since the host's `view` already reports why it is down. Rethrows other errors. */
-export function unlessOurs(error: unknown): null {
+export function ignoreStackError(error: unknown): null {
   if (error instanceof StackError) return null;
   throw error;
 }

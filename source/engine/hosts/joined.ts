@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { patience } from '../../base/patience.ts';
+import { timeoutMultiplier } from '../../base/patience.ts';
 import { atHost } from '../../base/topology.ts';
-import { hostIn, joinHosts } from '../address.ts';
-import type { ContainerDetails, Control, Engine, UsageSampler } from '../types.ts';
-import { elsewhereEveryMs } from '../usage.ts';
-import { allLost, eventsOf, happenedOn } from './events.ts';
-import { createHost, type Host, unlessOurs } from './host.ts';
+import { engineHostOf, joinHosts } from '../address.ts';
+import type { ContainerControl, ContainerDetails, Engine, UsageSampler } from '../types.ts';
+import { remoteSampleIntervalMs } from '../usage.ts';
+import { allHostsLostError, mergeHostEvents, pastEventsOnHosts } from './events.ts';
+import { createHost, type Host, ignoreStackError } from './host.ts';
 
 /** How long to wait for the other hosts after the first has connected. Slower hosts join when they respond. */
 const stragglerMs = 3_000;
@@ -24,43 +24,43 @@ export async function joinEngines(
       address,
       () => connect(address),
       (own) =>
-        [own.replace(/^([^\d.][^.]*)\..*/, '$1'), hostIn(address) ?? own].find((name) =>
+        [own.replace(/^([^\d.][^.]*)\..*/, '$1'), engineHostOf(address) ?? own].find((name) =>
           hosts.every(({ known }) => known.name !== name),
         ) ?? `${own}-${index + 1}`,
     ),
   );
   const connected = hosts.map((host) => host.engine());
   await Promise.race([
-    Promise.all(connected.map((one) => one.catch(unlessOurs))),
+    Promise.all(connected.map((one) => one.catch(ignoreStackError))),
     Promise.any(connected).then(
-      () => sleep(stragglerMs * patience(), undefined, { ref: false }),
+      () => sleep(stragglerMs * timeoutMultiplier(), undefined, { ref: false }),
       () => {}, // reported below
     ),
   ]);
-  if (hosts.every((host) => host.last() === null)) throw allLost(hosts);
-  return joined(hosts);
+  if (hosts.every((host) => host.last() === null)) throw allHostsLostError(hosts);
+  return createMultiHostEngine(hosts);
 }
 
-function joined(hosts: readonly Host[]): Engine {
+function createMultiHostEngine(hosts: readonly Host[]): Engine {
   const hostOf = (id: string): Host | undefined => hosts.find(({ known }) => known.containers.has(id));
 
   /** Runs a request on all hosts and returns the results of those that respond. */
-  async function onAll<T>(ask: (engine: Engine, host: Host) => Promise<T>): Promise<readonly T[]> {
-    const answers = await Promise.all(hosts.map((host) => host.tried((engine) => ask(engine, host))));
-    if (answers.every((answer) => answer === null)) throw allLost(hosts);
+  async function onAll<T>(request: (engine: Engine, host: Host) => Promise<T>): Promise<readonly T[]> {
+    const answers = await Promise.all(hosts.map((host) => host.tried((engine) => request(engine, host))));
+    if (answers.every((answer) => answer === null)) throw allHostsLostError(hosts);
     return answers.filter((answer) => answer !== null);
   }
 
   async function inspectOn(host: Host, id: string): Promise<ContainerDetails | null> {
     const found = await (await host.engine()).inspect(id);
     if (found === null) host.known.containers.delete(id);
-    return found && keep(host, found);
+    return found && cacheContainer(host, found);
   }
 
   /** Returns null only if every possible host confirms the container is gone: an unreachable one may have a fault to undo. */
   async function inspect(id: string): Promise<ContainerDetails | null> {
     const known = hostOf(id);
-    if (known !== undefined) return ownerNow(id).then(() => inspectOn(known, id));
+    if (known !== undefined) return reachableOwner(id).then(() => inspectOn(known, id));
     try {
       return await Promise.any(hosts.map(async (host) => (await inspectOn(host, id)) ?? Promise.reject(null)));
     } catch (error) {
@@ -77,7 +77,7 @@ function joined(hosts: readonly Host[]): Engine {
   }
 
   /** Like `owner`, but fails immediately if the host is known to be down, so that discovery is not delayed. */
-  async function ownerNow(id: string): Promise<Engine> {
+  async function reachableOwner(id: string): Promise<Engine> {
     const host = hostOf(id);
     if ((await host?.tried(async () => true)) === null) {
       throw new StackError('no-engine', `host ${host?.view().name} does not answer`);
@@ -110,7 +110,7 @@ function joined(hosts: readonly Host[]): Engine {
       await onAll(async (engine, host) => {
         const found = await engine.list();
         host.known.containers.clear();
-        for (const details of found) keep(host, details);
+        for (const details of found) cacheContainer(host, details);
       });
       // Deduplicate: the same engine may be configured under two addresses.
       return hosts.flatMap((host) =>
@@ -118,24 +118,24 @@ function joined(hosts: readonly Host[]): Engine {
       );
     },
     inspect,
-    events: (signal, opened) => eventsOf(hosts, signal, opened),
-    happened: (since, until) => happenedOn(hosts, since, until),
-    exec: async (id, ...rest) => (await ownerNow(id)).exec(id, ...rest),
-    processes: async (container) => (await ownerNow(container.id)).processes(container),
-    listening: async (container) => (await ownerNow(container.id)).listening(container),
-    peers: async (container) => (await ownerNow(container.id)).peers(container),
-    readFile: async (id, path) => (await ownerNow(id)).readFile(id, path),
-    listFolder: async (id, path) => (await (await ownerNow(id)).listFolder?.(id, path)) ?? [],
+    events: (signal, opened) => mergeHostEvents(hosts, signal, opened),
+    happened: (since, until) => pastEventsOnHosts(hosts, since, until),
+    exec: async (id, ...rest) => (await reachableOwner(id)).exec(id, ...rest),
+    processes: async (container) => (await reachableOwner(container.id)).processes(container),
+    listening: async (container) => (await reachableOwner(container.id)).listening(container),
+    peers: async (container) => (await reachableOwner(container.id)).peers(container),
+    readFile: async (id, path) => (await reachableOwner(id)).readFile(id, path),
+    listFolder: async (id, path) => (await (await reachableOwner(id)).listFolder?.(id, path)) ?? [],
     logs: async (id, ...rest) => (await owner(id)).logs(id, ...rest),
     usage: () => usageOn(hosts),
-    control: controlBy(owner),
+    control: createRoutedControl(owner),
     close() {
       for (const host of hosts) host.close();
     },
   };
 }
 
-function keep(host: Host, { container, ...rest }: ContainerDetails): ContainerDetails {
+function cacheContainer(host: Host, { container, ...rest }: ContainerDetails): ContainerDetails {
   const { name } = host.view();
   const details = { ...rest, container: { ...container, name: atHost(container.name, name), host: name } };
   host.known.containers.set(container.id, details);
@@ -145,7 +145,7 @@ function keep(host: Host, { container, ...rest }: ContainerDetails): ContainerDe
 function usageOn(hosts: readonly Host[]): UsageSampler {
   const samplers = new WeakMap<Engine, UsageSampler>();
   return {
-    everyMs: elsewhereEveryMs,
+    everyMs: remoteSampleIntervalMs,
     async sample(containers) {
       const each = hosts.map((host) =>
         host.tried((engine) => {
@@ -154,14 +154,16 @@ function usageOn(hosts: readonly Host[]): UsageSampler {
           return sampler.sample(containers.filter(({ id }) => host.known.containers.has(id)));
         }),
       );
-      return new Map((await Promise.all(each)).flatMap((claims) => [...(claims ?? [])]));
+      return new Map((await Promise.all(each)).flatMap((usages) => [...(usages ?? [])]));
     },
   };
 }
 
-function controlBy(owner: (id: string) => Promise<Engine>): Control {
+function createRoutedControl(owner: (id: string) => Promise<Engine>): ContainerControl {
   const routed =
-    <Rest extends readonly unknown[], T>(pick: (control: Control) => (id: string, ...rest: Rest) => Promise<T>) =>
+    <Rest extends readonly unknown[], T>(
+      pick: (control: ContainerControl) => (id: string, ...rest: Rest) => Promise<T>,
+    ) =>
     async (id: string, ...rest: Rest): Promise<T> =>
       pick((await owner(id)).control)(id, ...rest);
   return {

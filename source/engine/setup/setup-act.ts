@@ -1,12 +1,12 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type ProblemKind, StackError } from '../../base/errors.ts';
-import { lastLines, type Run } from '../run.ts';
-import { packageProgress } from './setup-packages.ts';
-import type { Action } from './setup-plan.ts';
+import { lastLines, type RunSubprocess } from '../run.ts';
+import { createAptProgressParser } from './setup-packages.ts';
+import type { SetupAction } from './setup-plan.ts';
 
-export type ActOptions = {
-  readonly run: Run;
+export type SetupActionOptions = {
+  readonly run: RunSubprocess;
   readonly say: (line: string) => void;
   /** Receives progress updates. */
   readonly onDetail?: ((text: string) => void) | undefined;
@@ -14,9 +14,9 @@ export type ActOptions = {
 };
 
 /** Runs one setup action. On failure, throws `kind` with the last output lines, unless the action is only preparatory. */
-export async function act(
-  { run, say, onDetail, signal }: ActOptions,
-  action: Action,
+export async function runSetupAction(
+  { run, say, onDetail, signal }: SetupActionOptions,
+  action: SetupAction,
   kind: ProblemKind,
 ): Promise<void> {
   if ('write' in action) {
@@ -25,7 +25,7 @@ export async function act(
     await writeFile(action.write, action.text, { mode: 0o644 });
     return;
   }
-  const progress = packageProgress();
+  const progress = createAptProgressParser();
   const onLine = (line: string) => {
     const at = progress(line);
     if (at !== null) onDetail?.(at);

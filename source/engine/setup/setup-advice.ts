@@ -1,24 +1,24 @@
 import type { Machine } from './setup-machine.ts';
-import { commandsOf, type Lack, planInstall } from './setup-plan.ts';
+import { commandsOf, type MissingComponents, planInstall } from './setup-plan.ts';
 
 /** Returns manual installation instructions for machines where paws-top cannot or may not install the missing parts. */
-export function advice(machine: Machine, lack: Lack): string {
-  const what = lack.engine ? 'no container engine answers' : 'Docker Compose v2 is missing';
-  return `${what}. ${sentence(machine, lack)}:\n${commands(machine, lack)
+export function installInstructions(machine: Machine, missing: MissingComponents): string {
+  const what = missing.engine ? 'no container engine answers' : 'Docker Compose v2 is missing';
+  return `${what}. ${sentence(machine, missing)}:\n${commands(machine, missing)
     .map((line) => `  ${line}`)
     .join('\n')}`;
 }
 
-function sentence(machine: Machine, lack: Lack): string {
-  if (lack.engine && machine.has.dockerd && machine.platform === 'linux')
+function sentence(machine: Machine, missing: MissingComponents): string {
+  if (missing.engine && machine.has.dockerd && machine.platform === 'linux')
     return 'Docker is installed but does not run; start it';
   if (machine.platform === 'darwin' || machine.platform === 'win32' || machine.wsl) return 'Start it, or install it';
   return 'Install it';
 }
 
-function commands(machine: Machine, lack: Lack): readonly string[] {
+function commands(machine: Machine, missing: MissingComponents): readonly string[] {
   if (machine.platform === 'darwin') {
-    return lack.engine
+    return missing.engine
       ? [
           'brew install --cask docker && open -a Docker',
           'or: brew install podman docker-compose && podman machine init && podman machine start',
@@ -27,40 +27,40 @@ function commands(machine: Machine, lack: Lack): readonly string[] {
   }
   if (machine.platform === 'win32')
     return ['wsl --install', 'then run paws-top inside WSL', 'or: winget install Docker.DockerDesktop'];
-  if (lack.engine && machine.has.dockerd) return [startCommand(machine), ...membership(machine)];
-  if (lack.engine && machine.has.podman) {
+  if (missing.engine && machine.has.dockerd) return [startCommand(machine), ...dockerGroupCommands(machine)];
+  if (missing.engine && machine.has.podman) {
     return ['systemctl --user enable --now podman.socket', 'or: podman system service --time=0 &'];
   }
-  const steps = planInstall(machine, lack);
+  const steps = planInstall(machine, missing);
   if (steps !== null)
-    return [...commandsOf(steps), ...(lack.engine ? [startCommand(machine), ...membership(machine)] : [])];
-  return otherSystems(machine, lack);
+    return [...commandsOf(steps), ...(missing.engine ? [startCommand(machine), ...dockerGroupCommands(machine)] : [])];
+  return otherSystems(machine, missing);
 }
 
 function startCommand(machine: Machine): string {
   return machine.systemd ? 'sudo systemctl enable --now docker' : 'sudo dockerd > /tmp/dockerd.log 2>&1 &';
 }
 
-function membership(machine: Machine): string[] {
+function dockerGroupCommands(machine: Machine): string[] {
   return machine.root ? [] : ['sudo usermod -aG docker "$USER"   # then log in again'];
 }
 
-function otherSystems({ os, wsl }: Machine, lack: Lack): readonly string[] {
+function otherSystems({ os, wsl }: Machine, missing: MissingComponents): readonly string[] {
   const family = [os.id, ...os.like];
   const start = 'sudo systemctl enable --now docker && sudo usermod -aG docker "$USER"';
   if (family.some((name) => name === 'fedora' || name === 'rhel')) {
-    return lack.engine
+    return missing.engine
       ? [
           'sudo dnf install podman docker-compose && systemctl --user enable --now podman.socket',
           `or: sudo dnf install moby-engine docker-compose && ${start}`,
         ]
       : ['sudo dnf install docker-compose'];
   }
-  if (family.includes('arch')) return [`sudo pacman -S docker docker-compose${lack.engine ? ` && ${start}` : ''}`];
+  if (family.includes('arch')) return [`sudo pacman -S docker docker-compose${missing.engine ? ` && ${start}` : ''}`];
   if (family.includes('alpine'))
-    return [`sudo apk add docker docker-cli-compose${lack.engine ? ' && sudo rc-service docker start' : ''}`];
+    return [`sudo apk add docker docker-cli-compose${missing.engine ? ' && sudo rc-service docker start' : ''}`];
   if (family.some((name) => name === 'suse' || name === 'opensuse')) {
-    return [`sudo zypper install docker docker-compose${lack.engine ? ` && ${start}` : ''}`];
+    return [`sudo zypper install docker docker-compose${missing.engine ? ` && ${start}` : ''}`];
   }
   if (wsl) return ['start Docker Desktop with its WSL integration switched on'];
   return [

@@ -13,7 +13,7 @@ export function trixieSource(files: readonly SourceFile[]): 'known' | SourceFile
   const folder = '/etc/apt/sources.list.d';
   return model.style === 'list'
     ? { path: `${folder}/paws-top-trixie.list`, text: `deb ${model.options}${model.uris.join(' ')} trixie main\n` }
-    : { path: `${folder}/paws-top-trixie.sources`, text: stanzaOf(model) };
+    : { path: `${folder}/paws-top-trixie.sources`, text: formatTrixieStanza(model) };
 }
 
 /** Returns the mirror of this Debian machine's main archive; null if it cannot be determined. */
@@ -43,24 +43,28 @@ type Entry = {
 
 /** Parses a source file in one-line or deb822 style (sources.list(5)). */
 function entriesOf({ path, text }: SourceFile): Entry[] {
-  return path.endsWith('.sources') ? text.split(/\n\s*\n/).flatMap(stanza) : text.split('\n').flatMap(line);
+  return path.endsWith('.sources')
+    ? text.split(/\n\s*\n/).flatMap(parseStanza)
+    : text.split('\n').flatMap(parseOneLineEntry);
 }
 
-function line(text: string): Entry[] {
+function parseOneLineEntry(text: string): Entry[] {
   const match = /^\s*(deb)\s+(\[[^\]]*\]\s+)?(\S+)\s+(\S+)\s+([^#]+)/.exec(text);
   if (match === null) return [];
   const [, type = '', options = '', uri = '', suite = '', components = ''] = match;
-  return [{ style: 'list', types: [type], uris: [uri], suites: [suite], components: words(components), options }];
+  return [{ style: 'list', types: [type], uris: [uri], suites: [suite], components: splitFields(components), options }];
 }
 
-function stanza(text: string): Entry[] {
+function parseStanza(text: string): Entry[] {
   const lines = text.split('\n').filter((each) => !each.startsWith('#'));
   const field = (name: string) =>
     lines.find((each) => each.toLowerCase().startsWith(`${name}:`))?.slice(name.length + 1) ?? '';
   if (/^\s*no\b/i.test(field('enabled'))) return [];
   const own = /^(types|uris|suites|components|enabled):/i;
   const kept = lines.filter((each) => each.trim() !== '' && !own.test(each));
-  const [types, uris, suites, components] = ['types', 'uris', 'suites', 'components'].map((name) => words(field(name)));
+  const [types, uris, suites, components] = ['types', 'uris', 'suites', 'components'].map((name) =>
+    splitFields(field(name)),
+  );
   return [
     {
       style: 'deb822',
@@ -73,11 +77,11 @@ function stanza(text: string): Entry[] {
   ];
 }
 
-function stanzaOf(model: Entry): string {
+function formatTrixieStanza(model: Entry): string {
   const lines = ['Types: deb', `URIs: ${model.uris.join(' ')}`, 'Suites: trixie', 'Components: main', model.options];
   return `${lines.filter(Boolean).join('\n')}\n`;
 }
 
-function words(text: string): string[] {
+function splitFields(text: string): string[] {
   return text.split(/\s+/).filter(Boolean);
 }

@@ -3,12 +3,12 @@ import { existsSync, mkdirSync, openSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { lastLines, type Run } from '../run.ts';
-import { readText } from '../surroundings.ts';
-import { clearLeftovers, isLiving } from './setup-leftovers.ts';
+import { lastLines, type RunSubprocess } from '../run.ts';
+import { readTextOrNull } from '../surroundings.ts';
+import { clearLeftovers, isProgramRunning } from './setup-leftovers.ts';
 
 export type DaemonOptions = {
-  readonly run: Run;
+  readonly run: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
   readonly systemd: boolean;
   readonly say: (line: string) => void;
@@ -27,18 +27,18 @@ export type DaemonOptions = {
  */
 export async function startDaemon(options: DaemonOptions): Promise<void> {
   const { run, env, say, signal, root = '/', deadlineMs = 60_000 } = options;
-  if (options.systemd) return answered(options, await startService(options));
+  if (options.systemd) return waitUntilReady(options, await startService(options));
   const logFile = join(root, 'var/log/paws-top-dockerd.log');
-  if (isLiving('dockerd', root)) {
+  if (isProgramRunning('dockerd', root)) {
     say('a dockerd is starting already; waiting for it');
-    return answered(options, { exited: () => false, log: () => readTail(logFile) });
+    return waitUntilReady(options, { exited: () => false, log: () => readTail(logFile) });
   }
   for (const path of await clearLeftovers(root)) say(`removed ${path}, left by an engine that did not end cleanly`);
   await mountCgroups(run, say, root);
   say(`starting dockerd (log: ${logFile})`);
   const daemon = spawnDaemon(env, logFile);
-  await answered(options, daemon);
-  if (!leavesPortsTaken.test(readText(logFile) ?? '')) return;
+  await waitUntilReady(options, daemon);
+  if (!staleEndpointPattern.test(readTextOrNull(logFile) ?? '')) return;
   say('starting dockerd once more: it holds ports of a container that was just starting when the last one ended');
   daemon.stop();
   const deadline = performance.now() + deadlineMs;
@@ -51,18 +51,21 @@ export async function startDaemon(options: DaemonOptions): Promise<void> {
     }
     await sleep(100, undefined, { signal });
   }
-  await answered(options, spawnDaemon(env, logFile));
+  await waitUntilReady(options, spawnDaemon(env, logFile));
 }
 
 /**
  * If dockerd stopped during a container start, the next dockerd binds that container's ports, drops the container as
  * stale and keeps the ports, so it cannot start (tested on Docker 20.10). A second restart releases them.
  */
-const leavesPortsTaken = /Removing stale endpoint/;
+const staleEndpointPattern = /Removing stale endpoint/;
 
-type Starting = { exited(): boolean; log(): string };
+type StartingDaemon = { exited(): boolean; log(): string };
 
-async function answered({ answers, signal, deadlineMs = 60_000 }: DaemonOptions, starting: Starting): Promise<void> {
+async function waitUntilReady(
+  { answers, signal, deadlineMs = 60_000 }: DaemonOptions,
+  starting: StartingDaemon,
+): Promise<void> {
   const deadline = performance.now() + deadlineMs;
   while (!(await answers())) {
     signal?.throwIfAborted();
@@ -75,7 +78,7 @@ async function answered({ answers, signal, deadlineMs = 60_000 }: DaemonOptions,
   }
 }
 
-async function startService({ run, say, signal, deadlineMs = 60_000 }: DaemonOptions): Promise<Starting> {
+async function startService({ run, say, signal, deadlineMs = 60_000 }: DaemonOptions): Promise<StartingDaemon> {
   say('starting the Docker service (systemctl start docker)');
   const started = await run(['systemctl', 'start', 'docker'], { timeoutMs: deadlineMs, signal });
   const journal = await run(['journalctl', '--unit', 'docker', '--lines', '20', '--no-pager', '--output', 'cat'], {});
@@ -86,7 +89,7 @@ async function startService({ run, say, signal, deadlineMs = 60_000 }: DaemonOpt
 }
 
 /** Spawns dockerd in its own session, so that Ctrl+C in this terminal does not reach it. */
-function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): Starting & { stop(): void } {
+function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): StartingDaemon & { stop(): void } {
   const log = openSync(logFile, 'w', 0o640);
   const child = spawn('dockerd', [], { detached: true, stdio: ['ignore', log, log], env, cwd: '/' });
   let failed = false;
@@ -102,7 +105,7 @@ function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): Starting & { stop
 }
 
 /** Mounts the cgroups that dockerd needs; a machine without an init system may not have them mounted. */
-async function mountCgroups(run: Run, say: (line: string) => void, root: string): Promise<void> {
+async function mountCgroups(run: RunSubprocess, say: (line: string) => void, root: string): Promise<void> {
   const folder = join(root, 'sys/fs/cgroup');
   if (!existsSync(join(root, 'proc/cgroups')) || (existsSync(folder) && readdirSync(folder).length > 0)) return;
   say(`mounting the control groups on ${folder}`);
@@ -111,5 +114,5 @@ async function mountCgroups(run: Run, say: (line: string) => void, root: string)
 }
 
 function readTail(path: string): string {
-  return (readText(path) ?? '').trimEnd().split('\n').slice(-10).join('\n');
+  return (readTextOrNull(path) ?? '').trimEnd().split('\n').slice(-10).join('\n');
 }

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { readText } from '../surroundings.ts';
+import { readTextOrNull } from '../surroundings.ts';
 
 /**
  * Removes files that make dockerd fail or hang after all processes were killed at once: stale pid files (dockerd only
@@ -12,13 +12,13 @@ export async function clearLeftovers(root: string): Promise<string[]> {
   const stale: string[] = [];
   const dockerPid = join(root, 'var/run/docker.pid');
   const own = join(root, 'var/run/docker/containerd');
-  if (!namesLiving(dockerPid, 'dockerd', root)) stale.push(dockerPid);
-  if (!namesLiving(join(own, 'containerd.pid'), 'containerd', root)) {
+  if (!isPidFileLive(dockerPid, 'dockerd', root)) stale.push(dockerPid);
+  if (!isPidFileLive(join(own, 'containerd.pid'), 'containerd', root)) {
     stale.push(join(own, 'containerd.pid'), join(own, 'containerd.sock'), join(own, 'containerd.sock.ttrpc'));
-    stale.push(...unbegunTasks(join(own, 'daemon/io.containerd.runtime.v2.task')));
+    stale.push(...findUnstartedTasks(join(own, 'daemon/io.containerd.runtime.v2.task')));
   }
   const shared = join(root, 'run/containerd/containerd.sock');
-  if (existsSync(shared) && !(await isServed(shared))) stale.push(shared, `${shared}.ttrpc`);
+  if (existsSync(shared) && !(await hasListener(shared))) stale.push(shared, `${shared}.ttrpc`);
   const removed = stale.filter((path) => existsSync(path));
   for (const path of removed) rmSync(path, { force: true, recursive: true });
   return removed;
@@ -28,7 +28,7 @@ export async function clearLeftovers(root: string): Promise<string[]> {
  * Finds task folders of containers that had no process yet. containerd cannot clean them up, and every start then fails
  * with "mkdir …: file exists" (tested on containerd 1.6).
  */
-function unbegunTasks(tasks: string): string[] {
+function findUnstartedTasks(tasks: string): string[] {
   return entriesOf(tasks)
     .flatMap((namespace) => entriesOf(namespace))
     .filter((task) => !existsSync(join(task, 'runtime')) && !existsSync(join(task, 'init.pid')))
@@ -39,25 +39,25 @@ function entriesOf(folder: string): string[] {
   return existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
 }
 
-function namesLiving(pidFile: string, program: string, root: string): boolean {
-  const pid = Number.parseInt(readText(pidFile) ?? '', 10);
-  return pid > 0 && runs(program, String(pid), root);
+function isPidFileLive(pidFile: string, program: string, root: string): boolean {
+  const pid = Number.parseInt(readTextOrNull(pidFile) ?? '', 10);
+  return pid > 0 && isProcessOf(program, String(pid), root);
 }
 
 /** Whether a process with this program name is running. */
-export function isLiving(program: string, root: string): boolean {
+export function isProgramRunning(program: string, root: string): boolean {
   const proc = join(root, 'proc');
   const pids = existsSync(proc) ? readdirSync(proc).filter((name) => /^\d+$/.test(name)) : [];
-  return pids.some((pid) => runs(program, pid, root));
+  return pids.some((pid) => isProcessOf(program, pid, root));
 }
 
 /** Excludes zombies (states Z and X), which keep their name and PID until their parent reaps them (proc_pid_stat(5)). */
-function runs(program: string, pid: string, root: string): boolean {
-  const [, name, state = ''] = /^\d+ \((.*)\) (\S)/s.exec(readText(join(root, 'proc', pid, 'stat')) ?? '') ?? [];
+function isProcessOf(program: string, pid: string, root: string): boolean {
+  const [, name, state = ''] = /^\d+ \((.*)\) (\S)/s.exec(readTextOrNull(join(root, 'proc', pid, 'stat')) ?? '') ?? [];
   return name === program && !'ZXx'.includes(state);
 }
 
-function isServed(path: string): Promise<boolean> {
+function hasListener(path: string): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = createConnection(path);
     const answer = (served: boolean) => {

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { parseEnv } from 'node:util';
-import { readText } from '../surroundings.ts';
+import { readTextOrNull } from '../surroundings.ts';
 
 /** The properties of this machine that determine how an engine is set up. */
 export type Machine = {
@@ -39,7 +39,7 @@ export function withSystemPath(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 
 /** Inspects this machine. `root` is the filesystem root, which tests can replace. */
 export function readMachine(env: NodeJS.ProcessEnv, root = '/'): Machine {
-  const text = (path: string) => readText(join(root, path)) ?? '';
+  const text = (path: string) => readTextOrNull(join(root, path)) ?? '';
   const os = parseEnv(text('etc/os-release') || text('usr/lib/os-release'));
   const has = (name: string) => isInstalled(name, env, root);
   return {

@@ -1,22 +1,22 @@
 import { plural } from '../../base/format.ts';
 
 /** Returns a parser that turns apt-get output into progress text, or null for other lines. The package count comes first. */
-export function packageProgress(): (line: string) => string | null {
+export function createAptProgressParser(): (line: string) => string | null {
   let total = 0;
   let steps = 0;
-  const at = (text: string): string =>
+  const withPercent = (text: string): string =>
     total === 0 ? text : `${text} (${Math.min(99, Math.floor((100 * steps) / (2 * total)))} %)`;
   return (line) => {
     const counted = /^(\d+) upgraded, (\d+) newly installed/.exec(line);
     if (counted !== null) {
       total = Number(counted[1]) + Number(counted[2]);
       steps = 0;
-      return total === 0 ? null : at(`fetching ${plural(total, 'package')}`);
+      return total === 0 ? null : withPercent(`fetching ${plural(total, 'package')}`);
     }
     const worked = /^(Unpacking|Setting up) (\S+)/.exec(line);
     if (worked === null) return null;
     const [, what = '', name = ''] = worked;
     steps += 1;
-    return at(`${what.toLowerCase()} ${name.replace(/(:\w+)?\.*$/, '')}`);
+    return withPercent(`${what.toLowerCase()} ${name.replace(/(:\w+)?\.*$/, '')}`);
   };
 }

@@ -1,7 +1,7 @@
 import { trixieSource } from './setup-apt.ts';
 import type { Machine } from './setup-machine.ts';
 
-type Command = {
+type SetupCommand = {
   readonly run: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
   /** True for a preparatory command: later commands may succeed even if it fails. */
@@ -9,23 +9,27 @@ type Command = {
 };
 
 /** One change to a machine, represented as data so that it can be executed, printed as a command, and tested. */
-export type Action = { readonly write: string; readonly text: string } | Command;
+export type SetupAction = { readonly write: string; readonly text: string } | SetupCommand;
 
-export type Step = { readonly title: string; readonly actions: readonly Action[] };
+export type SetupStep = { readonly title: string; readonly actions: readonly SetupAction[] };
 
 /** Which components are missing: a running engine, Compose v2. */
-export type Lack = { readonly engine: boolean; readonly compose: boolean };
+export type MissingComponents = { readonly engine: boolean; readonly compose: boolean };
 
 /**
  * Plans the installation of the missing components from Debian or Ubuntu packages; null on other systems, which only
  * get instructions. Does not check permissions. `first` lists small packages to install in a separate first step, so
  * that work that needs them can start early.
  */
-export function planInstall(machine: Machine, lack: Lack, first: readonly string[] = []): readonly Step[] | null {
+export function planInstall(
+  machine: Machine,
+  missing: MissingComponents,
+  first: readonly string[] = [],
+): readonly SetupStep[] | null {
   if (machine.platform !== 'linux' || !machine.has.apt || familyOf(machine) === null) return null;
-  const compose = lack.compose ? composeSource(machine) : { packages: [], actions: [] };
+  const compose = missing.compose ? composeSource(machine) : { packages: [], actions: [] };
   if (compose === null) return null;
-  const engine = lack.engine && !machine.has.dockerd ? enginePackages(machine) : [];
+  const engine = missing.engine && !machine.has.dockerd ? enginePackages(machine) : [];
   const cli = !machine.has.docker && engine.length === 0 ? cliPackages(machine) : [];
   const packages = [...engine, ...cli, ...compose.packages];
   if (packages.length === 0) return [];
@@ -43,18 +47,18 @@ export function planInstall(machine: Machine, lack: Lack, first: readonly string
 const env = { DEBIAN_FRONTEND: 'noninteractive' };
 
 /** Completes an interrupted dpkg run; does nothing if there was none. */
-export const finishInterrupted: Command = { run: ['dpkg', '--configure', '-a'], env, preparing: true };
+export const finishInterrupted: SetupCommand = { run: ['dpkg', '--configure', '-a'], env, preparing: true };
 
 /**
  * Returns the commands that install packages with apt-get. Only the last one must succeed: an unrelated package that
  * fails to configure, or an unreachable source, need not block the installation.
  */
-export function aptInstall(packages: readonly string[]): Command[] {
-  const patient = '-oDPkg::Lock::Timeout=120'; // wait for another apt-get, such as the nightly run
+export function aptInstall(packages: readonly string[]): SetupCommand[] {
+  const lockTimeoutOption = '-oDPkg::Lock::Timeout=120'; // wait for another apt-get, such as the nightly run
   return [
     finishInterrupted, // an interrupted run blocks all later ones
-    { run: ['apt-get', 'update', '-q', patient], preparing: true },
-    { run: ['apt-get', 'install', '-q', '-y', patient, '--no-install-recommends', ...packages], env },
+    { run: ['apt-get', 'update', '-q', lockTimeoutOption], preparing: true },
+    { run: ['apt-get', 'install', '-q', '-y', lockTimeoutOption, '--no-install-recommends', ...packages], env },
   ];
 }
 
@@ -77,7 +81,7 @@ function cliPackages(machine: Machine): string[] {
  * Selects the Compose v2 package. Debian has it since 13; Debian 12 takes just that package from 13, pinned below its
  * own packages. Returns null on older Debian versions, where the package is incompatible.
  */
-function composeSource(machine: Machine): { packages: readonly string[]; actions: readonly Action[] } | null {
+function composeSource(machine: Machine): { packages: readonly string[]; actions: readonly SetupAction[] } | null {
   if (machine.dockerCe) return { packages: ['docker-compose-plugin'], actions: [] };
   if (familyOf(machine) === 'ubuntu') return { packages: ['docker-compose-v2'], actions: [] };
   if (majorOf(machine) >= 13) return { packages: ['docker-compose'], actions: [] };
@@ -100,7 +104,7 @@ function majorOf({ os }: Machine): number {
 const derivedFrom: Readonly<Record<string, number>> = { bullseye: 11, bookworm: 12, trixie: 13 };
 
 /** Formats the steps as sudo commands that a user can type. */
-export function commandsOf(steps: readonly Step[]): string[] {
+export function commandsOf(steps: readonly SetupStep[]): string[] {
   return steps
     .flatMap(({ actions }) => actions)
     .map((action) => {

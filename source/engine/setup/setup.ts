@@ -1,14 +1,14 @@
 import { StackError } from '../../base/errors.ts';
-import { candidates } from '../address.ts';
+import { engineCandidates } from '../address.ts';
 import { findCompose } from '../compose/compose.ts';
-import { createRun, createRunInteractive, type Run, type RunInteractive } from '../run.ts';
-import { surroundings } from '../surroundings.ts';
+import { createRun, createRunInteractive, type RunInteractive, type RunSubprocess } from '../run.ts';
+import { engineSearchContext } from '../surroundings.ts';
 import type { Engine } from '../types.ts';
-import { act } from './setup-act.ts';
-import { advice } from './setup-advice.ts';
+import { runSetupAction } from './setup-act.ts';
+import { installInstructions } from './setup-advice.ts';
 import { startDaemon } from './setup-daemon.ts';
 import { type Machine, readMachine, withSystemPath } from './setup-machine.ts';
-import { finishInterrupted, type Lack, planInstall } from './setup-plan.ts';
+import { finishInterrupted, type MissingComponents, planInstall } from './setup-plan.ts';
 
 export type SetupOptions = {
   /** `--host`, or null. */
@@ -25,7 +25,7 @@ export type SetupOptions = {
   readonly early?: { readonly packages: readonly string[]; readonly begin: () => void } | undefined;
   readonly signal?: AbortSignal | undefined;
   readonly machine?: Machine;
-  readonly run?: Run;
+  readonly run?: RunSubprocess;
   readonly start?: typeof startDaemon;
 };
 
@@ -33,10 +33,10 @@ export type SetupOptions = {
 export type EngineSetup = {
   readonly engine: Engine;
   /** Runs `docker` or `podman` against this engine. */
-  readonly cli: Run;
+  readonly cli: RunSubprocess;
   readonly compose: { readonly command: readonly string[]; readonly version: string };
   /** Runs any program with environment variables that point to this engine. */
-  readonly run: Run;
+  readonly run: RunSubprocess;
 };
 
 /**
@@ -48,44 +48,45 @@ export async function ensureEngine(options: SetupOptions): Promise<EngineSetup> 
   const env = withSystemPath(options.env);
   const run = options.run ?? createRun(env);
   const machine = options.machine ?? readMachine(env);
-  const given: Given = { ...options, env, run, machine };
-  const engine = await engineOf(given);
+  const context: SetupContext = { ...options, env, run, machine };
+  const engine = await connectOrStartEngine(context);
   const tools = engineTools(engine, { ...options, run });
-  return { engine, ...tools, compose: await composeOfMachine(given, tools.run) };
+  return { engine, ...tools, compose: await ensureCompose(context, tools.run) };
 }
 
-type Given = SetupOptions & { readonly run: Run; readonly machine: Machine };
+type SetupContext = SetupOptions & { readonly run: RunSubprocess; readonly machine: Machine };
 
-async function engineOf(given: Given): Promise<Engine> {
-  const { machine, host, env } = given;
-  const first = await attempt(given);
+async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
+  const { machine, host, env } = context;
+  const first = await tryConnect(context);
   if (!(first instanceof StackError)) return first;
-  if (first.kind !== 'no-engine' || isNamed(host, env)) throw first;
+  if (first.kind !== 'no-engine' || isEngineConfigured(host, env)) throw first;
   const mayAct = machine.root && machine.platform === 'linux';
-  const lack = { engine: true, compose: (await findCompose(given.run)) === null };
-  const mayInstall = mayAct && given.install && planInstall(machine, lack) !== null;
-  if (!machine.has.dockerd && mayInstall) await install(given, lack);
-  else if (!machine.has.dockerd || !mayAct) throw new StackError('no-engine', advice(machine, lack), { cause: first });
+  const missing = { engine: true, compose: (await findCompose(context.run)) === null };
+  const mayInstall = mayAct && context.install && planInstall(machine, missing) !== null;
+  if (!machine.has.dockerd && mayInstall) await install(context, missing);
+  else if (!machine.has.dockerd || !mayAct)
+    throw new StackError('no-engine', installInstructions(machine, missing), { cause: first });
   const answers = async () => {
-    const engine = await attempt(given);
+    const engine = await tryConnect(context);
     if (engine instanceof StackError) return false;
     engine.close();
     return true;
   };
   // The package's install script may have started the engine.
-  if (await answers()) return given.connect({ host, env });
+  if (await answers()) return context.connect({ host, env });
   // An interrupted installation can leave a dockerd that does not start.
-  if (given.install && machine.has.apt) await act(given, finishInterrupted, 'no-engine');
-  await (given.start ?? startDaemon)({ ...given, systemd: machine.systemd, answers });
-  return given.connect({ host, env });
+  if (context.install && machine.has.apt) await runSetupAction(context, finishInterrupted, 'no-engine');
+  await (context.start ?? startDaemon)({ ...context, systemd: machine.systemd, answers });
+  return context.connect({ host, env });
 }
 
 /** Whether the user explicitly selected an engine. */
-function isNamed(host: string | null, env: NodeJS.ProcessEnv): boolean {
-  return candidates(host, surroundings(env))[0]?.source !== 'usual place';
+function isEngineConfigured(host: string | null, env: NodeJS.ProcessEnv): boolean {
+  return engineCandidates(host, engineSearchContext(env))[0]?.source !== 'usual place';
 }
 
-async function attempt({ connect, host, env }: Given): Promise<Engine | StackError> {
+async function tryConnect({ connect, host, env }: SetupContext): Promise<Engine | StackError> {
   try {
     return await connect({ host, env });
   } catch (error) {
@@ -94,40 +95,44 @@ async function attempt({ connect, host, env }: Given): Promise<Engine | StackErr
   }
 }
 
-async function composeOfMachine(given: Given, run: Run): Promise<EngineSetup['compose']> {
+async function ensureCompose(context: SetupContext, run: RunSubprocess): Promise<EngineSetup['compose']> {
   const found = await findCompose(run);
   if (found !== null) return found;
-  const lack = { engine: false, compose: true };
-  if (!given.install || !given.machine.root || planInstall(given.machine, lack) === null) {
-    throw new StackError('no-engine', advice(given.machine, lack));
+  const missing = { engine: false, compose: true };
+  if (!context.install || !context.machine.root || planInstall(context.machine, missing) === null) {
+    throw new StackError('no-engine', installInstructions(context.machine, missing));
   }
-  await install(given, lack);
+  await install(context, missing);
   const installed = await findCompose(run);
-  if (installed === null) throw new StackError('no-engine', advice(given.machine, lack));
+  if (installed === null) throw new StackError('no-engine', installInstructions(context.machine, missing));
   return installed;
 }
 
-async function install(given: Given, lack: Lack): Promise<void> {
-  const early = lack.engine ? given.early : undefined;
-  for (const [index, { title, actions }] of (planInstall(given.machine, lack, early?.packages) ?? []).entries()) {
+async function install(context: SetupContext, missing: MissingComponents): Promise<void> {
+  const early = missing.engine ? context.early : undefined;
+  for (const [index, { title, actions }] of (planInstall(context.machine, missing, early?.packages) ?? []).entries()) {
     if (index > 0) early?.begin();
-    given.say(title);
-    for (const action of actions) await act(given, action, 'no-engine');
+    context.say(title);
+    for (const action of actions) await runSetupAction(context, action, 'no-engine');
   }
 }
 
 /** Returns program runners that target the given engine instead of their own default. */
 export function engineTools(
   engine: Pick<Engine, 'clientEnvironment'>,
-  options: { readonly env: NodeJS.ProcessEnv; readonly run?: Run },
+  options: { readonly env: NodeJS.ProcessEnv; readonly run?: RunSubprocess },
 ): Pick<EngineSetup, 'cli' | 'run'> & {
   /** Like `cli`, but attached to this process's terminal. */
   readonly interactive: RunInteractive;
 } {
   const env = withSystemPath(options.env);
   const base = options.run ?? createRun(env);
-  const told = async (more?: Readonly<Record<string, string>>) => ({ ...(await engine.clientEnvironment()), ...more });
-  const run: Run = async (argv, runOptions = {}) => base(argv, { ...runOptions, env: await told(runOptions.env) });
+  const withEngineEnv = async (more?: Readonly<Record<string, string>>) => ({
+    ...(await engine.clientEnvironment()),
+    ...more,
+  });
+  const run: RunSubprocess = async (argv, runOptions = {}) =>
+    base(argv, { ...runOptions, env: await withEngineEnv(runOptions.env) });
   const { docker, podman } = readMachine(env).has;
   const program = docker || !podman ? ['docker'] : ['podman', '--remote'];
   const takeTerminal = createRunInteractive(env);
@@ -135,6 +140,6 @@ export function engineTools(
     run,
     cli: (argv, runOptions) => run([...program, ...argv], runOptions),
     interactive: async (argv, runOptions) =>
-      takeTerminal([...program, ...argv], { ...runOptions, env: await told(runOptions.env) }),
+      takeTerminal([...program, ...argv], { ...runOptions, env: await withEngineEnv(runOptions.env) }),
   };
 }

@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import { isInner } from '../machine.ts';
+import { isContainerInterface } from '../machine.ts';
 
 /** Information gathered on the remote machine after an ssh login. */
-export type FarSide = {
+export type RemoteHostInfo = {
   /** The engine's socket path; null if none was found or no shell is available. */
   readonly socket: string | null;
   /** The path of an engine socket that exists but that this user may not access. */
@@ -13,7 +13,7 @@ export type FarSide = {
 };
 
 /** The `candidates` search as a remote `sh` script. The docker CLI starts slowly, so it runs only if a context is set. */
-export const lookAround = `
+export const remoteDiscoveryScript = `
 named=\${DOCKER_HOST:-}
 if [ -z "$named" ] && { [ -n "\${DOCKER_CONTEXT:-}" ] || grep -qs currentContext "\${DOCKER_CONFIG:-$HOME/.docker}/config.json"; }; then
   named=$(docker context inspect --format '{{.Endpoints.docker.Host}}' </dev/null)
@@ -30,10 +30,11 @@ ip -o address show scope global || for one in $(hostname -I); do echo "0: any in
 `;
 
 /** Parses the output of the script, ignoring anything that login scripts print. */
-export function farSideIn(output: string): FarSide {
-  const first = (word: string): string | null => new RegExp(`^${word} (.+)$`, 'm').exec(output)?.[1] ?? null;
-  const addresses = [...output.matchAll(/^\d+: (\S+)\s+inet6? ([^/\s]+)/gm)].flatMap(([, card = '', address = '']) =>
-    isInner(card) || isIP(address) === 0 ? [] : address,
+export function parseRemoteHostInfo(output: string): RemoteHostInfo {
+  const first = (key: string): string | null => new RegExp(`^${key} (.+)$`, 'm').exec(output)?.[1] ?? null;
+  const addresses = [...output.matchAll(/^\d+: (\S+)\s+inet6? ([^/\s]+)/gm)].flatMap(
+    ([, interfaceName = '', address = '']) =>
+      isContainerInterface(interfaceName) || isIP(address) === 0 ? [] : address,
   );
   return { socket: first('socket'), closed: first('closed'), addresses, port: Number(first('port')) || null };
 }

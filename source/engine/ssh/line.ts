@@ -4,70 +4,76 @@ import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { sshTarget } from '../address.ts';
-import { type FarSide, farSideIn, lookAround } from './far-side.ts';
-import { controlOf, isUp, type Master, startMaster } from './master.ts';
+import { parseRemoteHostInfo, type RemoteHostInfo, remoteDiscoveryScript } from './far-side.ts';
+import { controlSocketOf, isUp, type SshMaster, startMaster } from './master.ts';
 
 /** An ssh connection to an engine. The whole process shares one login, which is re-established on demand after a drop. */
-export type Line = {
+export type SshConnection = {
   /** @throws StackError `no-engine`, `not-permitted` */
-  open(mayAsk?: boolean): Promise<Opened>;
+  open(canPrompt?: boolean): Promise<SshSession>;
   /** Returns a private 127.0.0.1 port that forwards to this address on the remote machine. The port survives reconnects. */
   forward(host: string, port: number): Promise<number>;
 };
 
 /** `socket` is the local Unix socket that forwards to the remote engine. */
-type Opened = { readonly master: Master; readonly socket: string; readonly far: FarSide };
+type SshSession = { readonly master: SshMaster; readonly socket: string; readonly far: RemoteHostInfo };
 
-const lines = new Map<string, Line>();
-const masters = new Map<string, Master>();
+const connections = new Map<string, SshConnection>();
+const masters = new Map<string, SshMaster>();
 let socketCount = 0;
-const lentVariable = 'PAWS_TOP_SSH_LINES';
+const inheritedLoginsVariable = 'PAWS_TOP_SSH_LINES';
 
-export function lineTo(address: string, env: NodeJS.ProcessEnv): Line {
-  const line = lines.get(address) ?? createLine(address, env);
-  lines.set(address, line);
-  return line;
+export function getSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnection {
+  const connection = connections.get(address) ?? createSshConnection(address, env);
+  connections.set(address, connection);
+  return connection;
 }
 
 /** Returns the environment and pipes that pass the ssh logins to a detached child, which cannot prompt for a passphrase. */
-export function lendLines(): { readonly env: Readonly<Record<string, string>>; readonly tethers: readonly Writable[] } {
+export function shareSshLogins(): {
+  readonly env: Readonly<Record<string, string>>;
+  readonly tethers: readonly Writable[];
+} {
   const up = [...masters].filter(([, master]) => isUp(master) && master.tether?.destroyed === false);
   const folders = Object.fromEntries(up.map(([address, { folder }]) => [address, folder]));
   return {
-    env: up.length === 0 ? {} : { [lentVariable]: JSON.stringify(folders) },
+    env: up.length === 0 ? {} : { [inheritedLoginsVariable]: JSON.stringify(folders) },
     tethers: up.flatMap(([, { tether }]) => tether ?? []),
   };
 }
 
 /** Members are discovered almost simultaneously, so their forwards are batched into one ssh call. */
-const gatherMs = 15;
+const batchDelayMs = 15;
 /** Retry delay after a rejected login: sshd and fail2ban lock out clients that fail repeatedly. */
 const afterRefusalMs = 120_000;
 
-function createLine(address: string, env: NodeJS.ProcessEnv): Line {
-  const lent = (JSON.parse(env[lentVariable] ?? '{}') as Record<string, string>)[address];
-  if (lent !== undefined) masters.set(address, { folder: lent, tether: null });
+function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnection {
+  const inheritedFolder = (JSON.parse(env[inheritedLoginsVariable] ?? '{}') as Record<string, string>)[address];
+  if (inheritedFolder !== undefined) masters.set(address, { folder: inheritedFolder, tether: null });
   /** Local ports, keyed by the remote `[host]:port`. */
   const ports = new Map<string, Promise<number>>();
   /** The Unix socket that ssh forwards to each of those targets. */
   const paths = new Map<string, string>();
-  let opened: Opened | null = null;
-  let opening: Promise<Opened> | null = null;
-  let gathered: Promise<void> | null = null;
+  let opened: SshSession | null = null;
+  let opening: Promise<SshSession> | null = null;
+  let batch: Promise<void> | null = null;
   let forwarding: Promise<void> = Promise.resolve();
 
-  async function connect(mayAsk: boolean): Promise<Opened> {
+  async function connect(canPrompt: boolean): Promise<SshSession> {
     const before = masters.get(address);
-    const master = before !== undefined && isUp(before) ? before : await startMaster(address, env, mayAsk);
+    const master = before !== undefined && isUp(before) ? before : await startMaster(address, env, canPrompt);
     masters.set(address, master);
-    const far = farSideIn((await through(master, env, ['-T', 'there', 'sh'], lookAround)).output);
-    const there = sshTarget(address).socket ?? far.socket;
-    if (there === null && far.closed !== null) {
+    const far = parseRemoteHostInfo(
+      (await runViaMaster(master, env, ['-T', 'there', 'sh'], remoteDiscoveryScript)).output,
+    );
+    const remoteSocket = sshTarget(address).socket ?? far.socket;
+    if (remoteSocket === null && far.closed !== null) {
       master.tether?.destroy(); // log out, since a new group membership applies only to the next login
       throw new StackError('not-permitted', `${far.closed} is closed to that user`);
     }
     const socket = join(master.folder, `${process.pid}.sock`);
-    if (!(await forwarded(master, env, [`${socket}:${there ?? '/var/run/docker.sock'}`]))) throw cut();
+    if (!(await addForwards(master, env, [`${socket}:${remoteSocket ?? '/var/run/docker.sock'}`])))
+      throw connectionLostError();
     opened = { master, socket, far };
     await forwardMissing();
     return opened;
@@ -87,7 +93,7 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
         .filter((target) => currentPath(target) === null)
         .map((target) => ({ target, path: join(master.folder, `${process.pid}-${socketCount++}`) }));
       const specs = missing.map(({ target, path }) => `${path}:${target}`);
-      if (specs.length > 0 && !(await forwarded(master, env, specs))) throw cut();
+      if (specs.length > 0 && !(await addForwards(master, env, specs))) throw connectionLostError();
       for (const { target, path } of missing) paths.set(target, path);
     };
     forwarding = forwarding.then(run, run);
@@ -95,15 +101,15 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
   }
 
   return {
-    async open(mayAsk = false) {
+    async open(canPrompt = false) {
       if (opening !== null) return opening;
       if (opened !== null && isUp(opened.master)) return opened;
-      const over = (): void => {
+      const clearOpening = (): void => {
         opening = null;
       };
-      opening = connect(mayAsk);
-      opening.then(over, ({ message }: Error) =>
-        /not let in|host key/.test(message) ? setTimeout(over, afterRefusalMs).unref() : over(),
+      opening = connect(canPrompt);
+      opening.then(clearOpening, ({ message }: Error) =>
+        /not let in|host key/.test(message) ? setTimeout(clearOpening, afterRefusalMs).unref() : clearOpening(),
       );
       return opening;
     },
@@ -114,25 +120,25 @@ function createLine(address: string, env: NodeJS.ProcessEnv): Line {
       ports.set(target, local);
       local.catch(() => ports.delete(target));
       if (currentPath(target) === null) {
-        gathered ??= sleep(gatherMs).then(() => {
-          gathered = null;
+        batch ??= sleep(batchDelayMs).then(() => {
+          batch = null;
           return forwardMissing();
         });
-        await gathered;
+        await batch;
       }
       return local;
     },
   };
 }
 
-const cut = (): StackError => new StackError('no-engine', 'ssh forwards nothing: the line was cut');
+const connectionLostError = (): StackError => new StackError('no-engine', 'ssh forwards nothing: the line was cut');
 
-const forwarded = async (master: Master, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
-  (await through(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).isDone;
+const addForwards = async (master: SshMaster, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
+  (await runViaMaster(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).isDone;
 
 /** Runs ssh over the existing login only. `ProxyCommand=false` stops ssh from opening a new one if the master is gone. */
-function through(master: Master, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
-  const all = ['-F', '/dev/null', '-S', controlOf(master), '-o', 'ProxyCommand=false', ...argv];
+function runViaMaster(master: SshMaster, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
+  const all = ['-F', '/dev/null', '-S', controlSocketOf(master), '-o', 'ProxyCommand=false', ...argv];
   return new Promise<{ readonly isDone: boolean; readonly output: string }>((resolve) => {
     const child = execFile('ssh', all, { env, timeout: 20_000 }, (error, output) =>
       resolve({ isDone: error === null, output }),

@@ -6,27 +6,28 @@ import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { sshTarget } from '../address.ts';
 
 /** A logged-in ssh ControlMaster process. */
-export type Master = {
+export type SshMaster = {
   /** A private folder that contains the control socket. */
   readonly folder: string;
   /** A pipe that keeps ssh alive while any process holds it open; null if another process started this master. */
   readonly tether: Writable | null;
 };
 
-export const controlOf = ({ folder }: Master): string => join(folder, 'control');
+export const controlSocketOf = ({ folder }: SshMaster): string => join(folder, 'control');
 /** The folder is removed when ssh exits. Its owner is checked in case another user has since recreated it. */
-export const isUp = (master: Master): boolean =>
-  existsSync(controlOf(master)) && lstatSync(master.folder, { throwIfNoEntry: false })?.uid === process.getuid?.();
+export const isUp = (master: SshMaster): boolean =>
+  existsSync(controlSocketOf(master)) &&
+  lstatSync(master.folder, { throwIfNoEntry: false })?.uid === process.getuid?.();
 
 /**
  * A shell wrapper that kills ssh when the pipe from this process closes (also after `kill -9`); ssh would otherwise
  * outlive it. Ctrl+C and terminal hangup are ignored, because faults may still have to be undone over ssh.
  */
-const keeper = `
+const wrapperScript = `
 trap '' INT QUIT HUP; trap : TERM
 folder=$1; shift; exec 3<&0
 ssh "$@" & ssh=$!
@@ -46,41 +47,43 @@ const settings = [
   'ServerAliveCountMax=3',
 ];
 /** ConnectTimeout covers only the time up to the key exchange; a login can still hang after that. */
-const loginMs = 30_000;
+const loginTimeoutMs = 30_000;
 /** macOS limits socket paths to 104 bytes, and ssh appends 17 to the path of its control socket. */
-const longestTemporary = 60;
+const maxTmpdirLength = 60;
 
 /** Logs in. `mayAsk` allows passphrase and host key prompts on this terminal. @throws StackError `no-engine` */
-export async function startMaster(address: string, env: NodeJS.ProcessEnv, mayAsk: boolean): Promise<Master> {
-  const isFit = tmpdir().length <= longestTemporary && !/[:%]/.test(tmpdir());
-  const folder = mkdtempSync(join(isFit ? tmpdir() : '/tmp', 'paws-ssh-'));
+export async function startMaster(address: string, env: NodeJS.ProcessEnv, canPrompt: boolean): Promise<SshMaster> {
+  const isTmpdirUsable = tmpdir().length <= maxTmpdirLength && !/[:%]/.test(tmpdir());
+  const folder = mkdtempSync(join(isTmpdirUsable ? tmpdir() : '/tmp', 'paws-ssh-'));
   const { login, host } = sshTarget(address);
-  const options = [...settings, ...(mayAsk ? [] : ['BatchMode=yes'])].flatMap((one) => ['-o', one]);
+  const options = [...settings, ...(canPrompt ? [] : ['BatchMode=yes'])].flatMap((one) => ['-o', one]);
   const argv = ['-NT', '-S', join(folder, 'control'), ...options, ...login, '--', host];
   // A jump host's ssh ignores BatchMode, so detach from the terminal to keep its prompts off the screen.
-  const child = spawn('/bin/sh', ['-c', keeper, 'paws-top', folder, ...argv], {
+  const child = spawn('/bin/sh', ['-c', wrapperScript, 'paws-top', folder, ...argv], {
     env,
     stdio: ['pipe', 'ignore', 'pipe'],
-    detached: !mayAsk,
+    detached: !canPrompt,
   });
-  let said = '';
+  let stderrText = '';
   let ended = false;
   child.stderr.on('data', (text) => {
-    said = (said + text).slice(-4_000);
+    stderrText = (stderrText + text).slice(-4_000);
   });
   child.on('error', ({ message }) => {
-    said = message;
+    stderrText = message;
   });
   child.on('close', () => {
     ended = true;
   });
   const master = { folder, tether: child.stdin };
-  const deadline = mayAsk ? Number.POSITIVE_INFINITY : performance.now() + loginMs;
+  const deadline = canPrompt ? Number.POSITIVE_INFINITY : performance.now() + loginTimeoutMs;
   while (!isUp(master)) {
     if (ended || performance.now() > deadline) {
       child.stdin.destroy();
       const why =
-        child.exitCode === 127 ? 'ssh is not installed here' : refusal(said, ['ssh', ...login, host].join(' '));
+        child.exitCode === 127
+          ? 'ssh is not installed here'
+          : describeLoginFailure(stderrText, ['ssh', ...login, host].join(' '));
       throw new StackError('no-engine', why);
     }
     await sleep(10);
@@ -91,11 +94,11 @@ export async function startMaster(address: string, env: NodeJS.ProcessEnv, mayAs
 }
 
 /** Turns ssh's stderr into an error message with a remedy. */
-function refusal(said: string, command: string): string {
-  if (said.includes('IDENTIFICATION HAS CHANGED')) return `its host key has changed; "${command}" tells more`;
-  if (said.includes('Host key verification failed'))
+function describeLoginFailure(stderrText: string, command: string): string {
+  if (stderrText.includes('IDENTIFICATION HAS CHANGED')) return `its host key has changed; "${command}" tells more`;
+  if (stderrText.includes('Host key verification failed'))
     return `its host key is unknown; run "${command}" once and check it`;
-  if (said.includes('Permission denied'))
+  if (stderrText.includes('Permission denied'))
     return `"${command}" is not let in; a key with a passphrase needs "ssh-add" where nobody can be asked for it`;
-  return plain(said.trim().split('\n').at(-1) ?? '') || `"${command}" does not get through`;
+  return sanitizeLine(stderrText.trim().split('\n').at(-1) ?? '') || `"${command}" does not get through`;
 }

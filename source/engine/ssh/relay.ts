@@ -13,8 +13,8 @@ export async function openRelay(currentPath: () => string | null): Promise<numbe
     connectUnixSocket(path).then(
       (server) => {
         if (client.destroyed) return void server.destroy();
-        pass(client, server);
-        pass(server, client);
+        pipeSocket(client, server);
+        pipeSocket(server, client);
       },
       () => client.destroy(), // ssh has exited
     );
@@ -23,7 +23,7 @@ export async function openRelay(currentPath: () => string | null): Promise<numbe
 }
 
 /** Pipes one direction, flushing pending data after `from` closes. Only the client's own socket keeps the process alive. */
-function pass(from: Socket, to: Socket): void {
+function pipeSocket(from: Socket, to: Socket): void {
   from.on('error', () => from.destroy());
   from.on('close', () => to.destroySoon());
   from.unref().pipe(to);

@@ -1,17 +1,17 @@
 import { PassThrough } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Engine, EngineEvent } from '../types.ts';
-import { type Slot, slotName } from './slots.ts';
+import { type SwarmSlot, slotName } from './slots.ts';
 import { taskLabel } from './task.ts';
-import type { View } from './view.ts';
+import type { SwarmView } from './view.ts';
 
 const pollMs = 1_000;
-const slowestMs = 5_000;
+const maxPollMs = 5_000;
 
 /** Merges the engines' events with task changes. Docker has no task events, so the manager is polled. */
-export async function* eventsOf(
+export async function* watchSwarmEvents(
   engine: Engine,
-  view: View,
+  view: SwarmView,
   stopped: AbortSignal,
   opened: () => void,
 ): AsyncGenerator<EngineEvent> {
@@ -22,7 +22,7 @@ export async function* eventsOf(
   async function listen(): Promise<void> {
     for await (const event of engine.events(signal, opened)) {
       if (event.action === 'destroy') view.forget(event.containerId);
-      all.write(ofSlot(event));
+      all.write(toSlotEvent(event));
     }
   }
 
@@ -31,13 +31,13 @@ export async function* eventsOf(
     let [before, tookMs] = [view.slots(), 0];
     for (;;) {
       // Poll less often if the swarm is large or has no services.
-      await sleep(before.length === 0 ? slowestMs : Math.min(slowestMs, Math.max(pollMs, 10 * tookMs)), undefined, {
+      await sleep(before.length === 0 ? maxPollMs : Math.min(maxPollMs, Math.max(pollMs, 10 * tookMs)), undefined, {
         signal,
       });
       const begun = performance.now();
       await view.refresh();
       tookMs = performance.now() - begun;
-      for (const event of changes(before, view.slots(), Date.now() + aheadMs)) all.write(event);
+      for (const event of slotChangeEvents(before, view.slots(), Date.now() + aheadMs)) all.write(event);
       before = view.slots();
     }
   }
@@ -53,17 +53,17 @@ export async function* eventsOf(
 }
 
 /** Maps an event to its slot. Swarm creates and removes containers long before and after they run; both become `update`. */
-export function ofSlot(event: EngineEvent): EngineEvent {
+export function toSlotEvent(event: EngineEvent): EngineEvent {
   const task = event.attributes[taskLabel];
   if (task === undefined) return { ...event, name: event.name.replace(/(\.\w+)\.[a-z\d]{25}(@.*)?$/, '$1') };
   return { ...event, name: slotName(task), action: /^(create|destroy)$/.test(event.action) ? 'update' : event.action };
 }
 
 /** Converts slot changes to the events that a node's engine would emit. `update` only triggers a new inspect. */
-export function changes(before: readonly Slot[], after: readonly Slot[], at: number): EngineEvent[] {
-  const byId = (slots: readonly Slot[]) => new Map(slots.map((slot) => [slot.details.container.id, slot]));
+export function slotChangeEvents(before: readonly SwarmSlot[], after: readonly SwarmSlot[], at: number): EngineEvent[] {
+  const byId = (slots: readonly SwarmSlot[]) => new Map(slots.map((slot) => [slot.details.container.id, slot]));
   const [old, current] = [byId(before), byId(after)];
-  const told = ({ details: { container } }: Slot, action: string): EngineEvent => {
+  const createEvent = ({ details: { container } }: SwarmSlot, action: string): EngineEvent => {
     const { id: containerId, name, project, exitCode } = container;
     return { containerId, name, project, action, at, attributes: action === 'die' ? { exitCode: `${exitCode}` } : {} };
   };
@@ -71,8 +71,8 @@ export function changes(before: readonly Slot[], after: readonly Slot[], at: num
     const [was, is] = [old.get(id)?.details, slot.details];
     if (JSON.stringify(was) === JSON.stringify(is)) return [];
     const { state } = is.container;
-    if (slot.near || state === was?.container.state) return told(slot, 'update');
-    return told(slot, state === 'running' ? 'start' : state === 'exited' ? 'die' : 'update');
+    if (slot.near || state === was?.container.state) return createEvent(slot, 'update');
+    return createEvent(slot, state === 'running' ? 'start' : state === 'exited' ? 'die' : 'update');
   });
-  return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : told(slot, 'destroy')))];
+  return [...changed, ...[...old].flatMap(([id, slot]) => (current.has(id) ? [] : createEvent(slot, 'destroy')))];
 }

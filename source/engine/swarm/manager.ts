@@ -5,7 +5,7 @@ import type { Engine, LogRange, LogStream } from '../types.ts';
 
 // The fields used from GET /tasks, /services, /nodes and /images/NAME/json, as returned by Docker 20.10.
 type Labels = Readonly<Record<string, string>>;
-type Target = { readonly File?: { readonly Name: string } };
+type FileTarget = { readonly File?: { readonly Name: string } };
 export type Task = {
   readonly ID: string;
   readonly CreatedAt: string;
@@ -23,8 +23,8 @@ export type Task = {
       Env: readonly string[];
       Hostname: string;
       TTY: boolean;
-      Configs: readonly (Target & { readonly ConfigID: string })[];
-      Secrets: readonly (Target & { readonly SecretID: string })[];
+      Configs: readonly (FileTarget & { readonly ConfigID: string })[];
+      Secrets: readonly (FileTarget & { readonly SecretID: string })[];
     }>;
     readonly Resources?: { readonly Limits?: { readonly MemoryBytes?: number } };
     readonly RestartPolicy?: { readonly Condition?: string };
@@ -49,7 +49,7 @@ export type Service = {
   readonly Spec: { readonly Name: string };
   readonly Endpoint?: { readonly VirtualIPs?: readonly { readonly NetworkID: string; readonly Addr?: string }[] };
 };
-export type Node = {
+export type SwarmNode = {
   readonly ID: string;
   readonly Spec: { readonly Availability: string; readonly Labels?: Labels };
   readonly Description: { readonly Hostname?: string };
@@ -71,11 +71,11 @@ export type Image = {
 export type SwarmState = {
   readonly tasks: readonly Task[];
   readonly services: readonly Service[];
-  readonly nodes: readonly Node[];
+  readonly nodes: readonly SwarmNode[];
   readonly images: Readonly<Record<string, Image>>;
 };
 
-export const noState: SwarmState = { tasks: [], services: [], nodes: [], images: {} };
+export const emptySwarmState: SwarmState = { tasks: [], services: [], nodes: [], images: {} };
 
 export type Manager = {
   state(before: SwarmState): Promise<SwarmState>;
@@ -86,17 +86,17 @@ export type Manager = {
 const deadlineMs = 3_000;
 
 /** Returns a client that uses any responding manager among these engines. Calls throw StackError if none responds. */
-export function managerAmong(engines: () => readonly Engine[]): Manager {
+export function createManagerClient(engines: () => readonly Engine[]): Manager {
   let lastGood: Docker | undefined;
 
-  async function ask<T>(question: (docker: Docker) => Promise<T>): Promise<T> {
+  async function queryManager<T>(request: (docker: Docker) => Promise<T>): Promise<T> {
     const managers = engines().flatMap(({ node }) => (node?.manages ? node.docker : []));
     let failure = new StackError('precondition', 'this node is a worker; name a manager with --host');
     for (const docker of managers.toSorted((a, b) => Number(b === lastGood) - Number(a === lastGood))) {
       try {
-        const answer = await question(docker);
+        const response = await request(docker);
         lastGood = docker;
-        return answer;
+        return response;
       } catch (error) {
         if (!(error instanceof StackError) || isNotFound(error)) throw error;
         failure = error;
@@ -106,9 +106,9 @@ export function managerAmong(engines: () => readonly Engine[]): Manager {
   }
 
   const get = <T>(path: string): Promise<T> =>
-    ask((docker) => getJson(docker, { what: 'ask the swarm', path, deadlineMs }) as Promise<T>);
+    queryManager((docker) => getJson(docker, { what: 'ask the swarm', path, deadlineMs }) as Promise<T>);
 
-  const imageCalled = (name: string): Promise<Image> =>
+  const inspectImage = (name: string): Promise<Image> =>
     get<Image>(`/images/${name}/json`).catch((error: unknown) => {
       if (isNotFound(error)) return {};
       throw error;
@@ -119,11 +119,11 @@ export function managerAmong(engines: () => readonly Engine[]): Manager {
       const [tasks, services, nodes] = await Promise.all([
         get<Task[]>('/tasks'),
         get<Service[]>('/services'),
-        get<Node[]>('/nodes'),
+        get<SwarmNode[]>('/nodes'),
       ]);
       const names = [...new Set(tasks.flatMap(({ Spec }) => Spec.ContainerSpec?.Image ?? []))];
       const images = await Promise.all(
-        names.map(async (name) => [name, before.images[name] ?? (await imageCalled(name))]),
+        names.map(async (name) => [name, before.images[name] ?? (await inspectImage(name))]),
       );
       return { tasks, services, nodes, images: Object.fromEntries(images) };
     },
@@ -132,7 +132,7 @@ export function managerAmong(engines: () => readonly Engine[]): Manager {
     async logs({ ID, Spec }, range, signal) {
       const query = { stdout: 1, stderr: 1, timestamps: 1, ...range, follow: range.follow === true ? 1 : 0 };
       const call = { what: 'read logs', path: `/tasks/${ID}/logs`, query, deadlineMs };
-      const stream = await ask((docker) => getStream(docker, call, signal));
+      const stream = await queryManager((docker) => getStream(docker, call, signal));
       return { stream, framed: Spec.ContainerSpec?.TTY !== true, stampsParts: false };
     },
   };

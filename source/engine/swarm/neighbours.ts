@@ -6,19 +6,19 @@ import { systemLabel } from '../../base/topology.ts';
 import { forwardCommand } from '../tunnel.ts';
 import type { Engine, ExecOptions } from '../types.ts';
 import type { Manager } from './manager.ts';
-import type { Slot } from './slots.ts';
-import type { View } from './view.ts';
+import type { SwarmSlot } from './slots.ts';
+import type { SwarmView } from './view.ts';
 
 /** Access to a task on a remote node through neighbour tasks, which run on a connected node. */
 export type Neighbours = {
-  canDial(slot: Slot): boolean;
-  dial(slot: Slot, port: number): Promise<Duplex>;
+  canDial(slot: SwarmSlot): boolean;
+  dial(slot: SwarmSlot, port: number): Promise<Duplex>;
   /** Reads one of the task's configs or secrets; null for any other file. */
-  readFile(slot: Slot, path: string): Promise<string | null>;
+  readFile(slot: SwarmSlot, path: string): Promise<string | null>;
 };
 
 /** Starts a forwarder and waits until it runs or exits. On a busy node the engine returns the stream seconds earlier. */
-export async function forwarder(
+export async function startForwarder(
   engine: Engine,
   id: string,
   argv: readonly string[],
@@ -39,37 +39,38 @@ export async function forwarder(
   return stream;
 }
 
-export function neighboursIn(view: View, engine: Engine, manager: Manager): Neighbours {
+export function createNeighbours(view: SwarmView, engine: Engine, manager: Manager): Neighbours {
   /** Images that contain no program for forwarding. */
-  const unfit = new Set<string>();
-  const running = (): readonly Slot[] =>
+  const unusableImages = new Set<string>();
+  const running = (): readonly SwarmSlot[] =>
     view.slots().filter(({ near, details }) => near && details.container.state === 'running');
 
   /** Lists routes, best first. A connection dies with its neighbour, so prefer one unlikely to fail with the member. */
-  function waysTo({ details: target }: Slot) {
-    const ways = running().flatMap(({ details: { container, networks, labels } }) => {
+  function routesTo({ details: target }: SwarmSlot) {
+    const routes = running().flatMap(({ details: { container, networks, labels } }) => {
       const address = target.networks.find(({ name }) => networks.some((own) => own.name === name))?.address;
-      if (address == null || unfit.has(container.image) || container.project !== target.container.project) return [];
+      if (address == null || unusableImages.has(container.image) || container.project !== target.container.project)
+        return [];
       const risk = labels[systemLabel] === 'backend' ? 0 : container.image === target.container.image ? 2 : 1;
       return { container, address, risk };
     });
-    return ways.sort((a, b) => a.risk - b.risk);
+    return routes.sort((a, b) => a.risk - b.risk);
   }
 
-  const secretsOf = ({ task }: Slot) =>
+  const secretsOf = ({ task }: SwarmSlot) =>
     (task?.Spec.ContainerSpec?.Secrets ?? []).map(({ SecretID, File }) => ({
       id: SecretID,
       path: posix.resolve('/run/secrets', File?.Name ?? ''),
     }));
 
   return {
-    canDial: (slot) => waysTo(slot).length > 0,
+    canDial: (slot) => routesTo(slot).length > 0,
     async dial(slot, port) {
-      const [way] = waysTo(slot);
-      if (way === undefined)
+      const [route] = routesTo(slot);
+      if (route === undefined)
         throw new StackError('unreachable', 'no task on a connected node shares a network with it');
-      return forwarder(engine, way.container.id, forwardCommand(port, way.address), {
-        onExit: (code) => void ((code === 126 || code === 127) && unfit.add(way.container.image)),
+      return startForwarder(engine, route.container.id, forwardCommand(port, route.address), {
+        onExit: (code) => void ((code === 126 || code === 127) && unusableImages.add(route.container.image)),
       });
     },
     async readFile(slot, path) {

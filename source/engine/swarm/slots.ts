@@ -1,10 +1,10 @@
-import type { Notice } from '../../base/topology.ts';
+import type { ContainerNotice } from '../../base/topology.ts';
 import type { ContainerDetails } from '../types.ts';
-import type { Node, SwarmState, Task } from './manager.ts';
-import { detailsOf, networksOf, nodeName, type Placed, serviceLabel, taskLabel, taskName } from './task.ts';
+import type { SwarmNode, SwarmState, Task } from './manager.ts';
+import { networksOf, nodeName, type PlacedTask, serviceLabel, taskDetailsOf, taskLabel, taskName } from './task.ts';
 
 /** One replica of a service, represented by its newest task. Its name (`shop_db.1`) stays when tasks are replaced. */
-export type Slot = {
+export type SwarmSlot = {
   readonly details: ContainerDetails;
   /** undefined until a manager has reported the task. */
   readonly task: Task | undefined;
@@ -14,22 +14,26 @@ export type Slot = {
   readonly wanted: boolean;
 };
 
-type Candidate = { readonly details: ContainerDetails; readonly placed: Placed | undefined; readonly near: boolean };
+type SlotTask = { readonly details: ContainerDetails; readonly placed: PlacedTask | undefined; readonly near: boolean };
 
 export const isTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 
 /** Merges the connected engines' task containers with the manager's state. `blind` is why that state is stale, or null. */
-export function slotsOf(containers: readonly ContainerDetails[], state: SwarmState, blind: string | null): Slot[] {
+export function slotsOf(
+  containers: readonly ContainerDetails[],
+  state: SwarmState,
+  managerProblem: string | null,
+): SwarmSlot[] {
   const services = new Map(state.services.map((service) => [service.ID, service]));
   const nodes = new Map(state.nodes.map((node) => [node.ID, node]));
-  const tasks = new Map<string, Candidate>();
+  const tasks = new Map<string, SlotTask>();
   for (const task of state.tasks) {
     const service = services.get(task.ServiceID);
     const image = task.Spec.ContainerSpec?.Image;
     if (service === undefined || image === undefined || task.DesiredState === 'remove') continue;
     const placed = { task, service, node: nodes.get(task.NodeID ?? ''), image: state.images[image] ?? {} };
-    tasks.set(taskName(placed), { details: detailsOf(placed), placed, near: false });
+    tasks.set(taskName(placed), { details: taskDetailsOf(placed), placed, near: false });
   }
   for (const details of containers) {
     const name = details.labels[taskLabel] ?? '';
@@ -39,35 +43,37 @@ export function slotsOf(containers: readonly ContainerDetails[], state: SwarmSta
   return [...slots].map(([name, all]) =>
     slotOf(
       name,
-      all.toSorted((a, b) => madeAt(b) - madeAt(a)),
-      blind,
+      all.toSorted((a, b) => createdAtOf(b) - createdAtOf(a)),
+      managerProblem,
     ),
   );
 }
 
-const madeAt = ({ placed, details: { container } }: Candidate): number =>
+const createdAtOf = ({ placed, details: { container } }: SlotTask): number =>
   placed === undefined ? (container.startedAt ?? container.finishedAt ?? 0) : Date.parse(placed.task.CreatedAt);
 
-function slotOf(name: string, newestFirst: readonly Candidate[], blind: string | null): Slot {
+function slotOf(name: string, newestFirst: readonly SlotTask[], managerProblem: string | null): SwarmSlot {
   // Swarm creates a replacement immediately but starts it later; until then, show how the previous task ended.
   const shown = (newestFirst.find(({ details }) => details.container.state !== 'created') ??
-    newestFirst[0]) as Candidate;
+    newestFirst[0]) as SlotTask;
   const { details, placed, near } = shown;
   const { container, labels } = details;
-  const called = labels[serviceLabel] ?? name;
+  const serviceName = labels[serviceLabel] ?? name;
   const prefix = `${container.project}_`;
   const host = container.host ?? (placed?.node && nodeName(placed.node));
   const waiting = newestFirst.filter(
-    (one) => one.details.container.state === 'created' && madeAt(one) >= madeAt(shown),
+    (one) => one.details.container.state === 'created' && createdAtOf(one) >= createdAtOf(shown),
   );
-  const notice: Notice | null =
-    blind === null
-      ? hindrance(waiting, placed?.node)
-      : { level: 'unknown', text: `other nodes' tasks are not known: ${blind}` };
+  const notice: ContainerNotice | null =
+    managerProblem === null
+      ? schedulingNotice(waiting, placed?.node)
+      : { level: 'unknown', text: `other nodes' tasks are not known: ${managerProblem}` };
   return {
     task: placed?.task,
     near,
-    wanted: blind !== null || newestFirst.some((one) => /^(ready|running)$/.test(one.placed?.task.DesiredState ?? '')),
+    wanted:
+      managerProblem !== null ||
+      newestFirst.some((one) => /^(ready|running)$/.test(one.placed?.task.DesiredState ?? '')),
     details: {
       ...details,
       networks:
@@ -75,7 +81,7 @@ function slotOf(name: string, newestFirst: readonly Candidate[], blind: string |
       container: {
         ...container,
         name,
-        service: called.startsWith(prefix) ? called.slice(prefix.length) : called,
+        service: serviceName.startsWith(prefix) ? serviceName.slice(prefix.length) : serviceName,
         image: (container.image.startsWith('sha256:') && placed?.image.RepoTags?.[0]) || container.image,
         ...(host === undefined ? {} : { host }),
         ...(notice === null ? {} : { notice }),
@@ -87,15 +93,15 @@ function slotOf(name: string, newestFirst: readonly Candidate[], blind: string |
 type Networks = ContainerDetails['networks'];
 
 /** Adds the manager's aliases. Drops the address of an exited task, since it may have been reassigned. */
-const withNames = (own: Networks, told: Networks, state: string): Networks =>
+const withNames = (own: Networks, managerNetworks: Networks, state: string): Networks =>
   own.map((network) => ({
     ...network,
     address: state === 'exited' ? null : network.address,
-    aliases: told.find(({ name }) => name === network.name)?.aliases ?? network.aliases,
+    aliases: managerNetworks.find(({ name }) => name === network.name)?.aliases ?? network.aliases,
   }));
 
 /** Explains why no task can start. `last` is the node that the previous task ran on. */
-function hindrance(waiting: readonly Candidate[], last: Node | undefined): Notice | null {
+function schedulingNotice(waiting: readonly SlotTask[], last: SwarmNode | undefined): ContainerNotice | null {
   const why = waiting.map(({ placed }) => placed?.task.Status.Err).find(Boolean);
   if (why === undefined) return null;
   const gone = last?.Spec.Availability === 'drain' ? 'drained' : last?.Status.State === 'down' ? 'down' : null;

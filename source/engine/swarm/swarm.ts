@@ -1,38 +1,44 @@
 import { StackError } from '../../base/errors.ts';
 import { closeTunnels, forwardCommand, tunnelTo } from '../tunnel.ts';
-import type { Control, Engine, UsageSampler } from '../types.ts';
-import { eventsOf, ofSlot } from './events.ts';
-import { managerAmong } from './manager.ts';
-import { forwarder, neighboursIn } from './neighbours.ts';
-import type { Slot } from './slots.ts';
+import type { ContainerControl, Engine, UsageSampler } from '../types.ts';
+import { toSlotEvent, watchSwarmEvents } from './events.ts';
+import { createManagerClient } from './manager.ts';
+import { createNeighbours, startForwarder } from './neighbours.ts';
+import type { SwarmSlot } from './slots.ts';
 import { serviceLabel } from './task.ts';
-import { type View, viewOf } from './view.ts';
+import { createSwarmView, type SwarmView } from './view.ts';
 
 /**
  * Wraps a single or multi-host engine so that it lists the tasks of all swarm nodes, as one container per slot. Other
  * containers pass through unchanged. `nodes` returns the underlying single engines.
  */
 export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
-  const manager = managerAmong(nodes);
-  const view = viewOf(engine, manager, (id) => id !== undefined && nodes().some(({ node }) => node?.id === id));
-  const neighbours = neighboursIn(view, engine, manager);
-  const far = (id: string): Slot | undefined => [view.slot(id)].find((slot) => slot?.near === false);
+  const manager = createManagerClient(nodes);
+  const view = createSwarmView(
+    engine,
+    manager,
+    (id) => id !== undefined && nodes().some(({ node }) => node?.id === id),
+  );
+  const neighbours = createNeighbours(view, engine, manager);
+  const remoteSlot = (id: string): SwarmSlot | undefined => [view.slot(id)].find((slot) => slot?.near === false);
 
   async function dial(name: string, port: number) {
     const slot = await view.find(name);
     // Fail early: a neighbour would hang while connecting to the address of a stopped task.
     if (slot === undefined || (!slot.near && slot.details.container.state !== 'running'))
       throw new StackError('not-running', `${name} does not run`);
-    return slot.near ? forwarder(engine, slot.details.container.id, forwardCommand(port)) : neighbours.dial(slot, port);
+    return slot.near
+      ? startForwarder(engine, slot.details.container.id, forwardCommand(port))
+      : neighbours.dial(slot, port);
   }
 
   const swarm: Engine = {
     ...engine,
     swarm: {
       has: (id) => view.slot(id) !== undefined,
-      refusal: (id, deed) => refusal(view.slot(id), deed),
+      refusal: (id, action) => refusal(view.slot(id), action),
       async endpoint({ container: { id, name, state }, ports }, port) {
-        const slot = far(id);
+        const slot = remoteSlot(id);
         const { hostIp: host, hostPort } = ports.find((one) => one.port === port) ?? {};
         if (slot !== undefined && host != null && hostPort != null) {
           const published = await nodes()[0]?.machine.reach({ via: 'published', host, port: hostPort });
@@ -46,12 +52,12 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     },
     list: view.list,
     inspect: view.inspect,
-    events: (signal, opened) => eventsOf(engine, view, signal, opened),
-    happened: async (since, until) => (await engine.happened(since, until)).map(ofSlot),
-    exec: async (id, ...rest) => engine.exec(await allowed(view, id, 'exec'), ...rest),
-    processes: async (container) => (far(container.id) ? [] : engine.processes(container)),
-    listening: async (container) => (far(container.id) ? [] : engine.listening(container)),
-    peers: async (container) => (far(container.id) ? [] : engine.peers(container)),
+    events: (signal, opened) => watchSwarmEvents(engine, view, signal, opened),
+    happened: async (since, until) => (await engine.happened(since, until)).map(toSlotEvent),
+    exec: async (id, ...rest) => engine.exec(await requireAllowed(view, id, 'exec'), ...rest),
+    processes: async (container) => (remoteSlot(container.id) ? [] : engine.processes(container)),
+    listening: async (container) => (remoteSlot(container.id) ? [] : engine.listening(container)),
+    peers: async (container) => (remoteSlot(container.id) ? [] : engine.peers(container)),
     async readFile(id, path) {
       const slot = await view.find(id);
       // Also needed on connected nodes: Docker 20.10 returns only the empty file on which a secret is mounted.
@@ -60,22 +66,22 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
       return given ?? engine.readFile(slot?.details.container.id ?? id, path);
     },
     logs(id, ...rest) {
-      const task = far(id)?.task;
+      const task = remoteSlot(id)?.task;
       return task === undefined ? engine.logs(id, ...rest) : manager.logs(task, ...rest);
     },
     usage(): UsageSampler {
       const sampler = engine.usage();
-      const elsewhere = new StackError('unreachable', "only its own node's engine measures it");
+      const remoteNodeError = new StackError('unreachable', "only its own node's engine measures it");
       return {
         ...sampler,
         sample: async (all) =>
           new Map([
-            ...all.map(({ id }) => [id, elsewhere] as const),
-            ...(await sampler.sample(all.filter(({ id }) => !far(id)))),
+            ...all.map(({ id }) => [id, remoteNodeError] as const),
+            ...(await sampler.sample(all.filter(({ id }) => !remoteSlot(id)))),
           ]),
       };
     },
-    control: controlOf(engine.control, view),
+    control: createSwarmControl(engine.control, view),
     close() {
       closeTunnels(swarm);
       engine.close();
@@ -84,32 +90,32 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
   return swarm;
 }
 
-function refusal(slot: Slot | undefined, deed: string): string | null {
+function refusal(slot: SwarmSlot | undefined, action: string): string | null {
   if (slot === undefined) return null;
   const { name, host = 'NODE' } = slot.details.container;
   if (!slot.near) return `${name} is on node ${host}: for this, name that engine too, as with --host ssh://${host}`;
-  if (deed === 'isolate')
+  if (action === 'isolate')
     return `${name} is a task of Swarm, which could not be put back on its network: use a partition`;
   const condition = slot.task?.Spec.RestartPolicy?.Condition ?? 'any';
-  const staysAway =
-    deed === 'kill' ? condition === 'none' : (deed === 'stop' || deed === 'restart') && condition !== 'any';
-  return staysAway ? `Swarm would not replace ${name}: its restart condition is ${condition}` : null;
+  const wouldNotBeReplaced =
+    action === 'kill' ? condition === 'none' : (action === 'stop' || action === 'restart') && condition !== 'any';
+  return wouldNotBeReplaced ? `Swarm would not replace ${name}: its restart condition is ${condition}` : null;
 }
 
 /** Checks that the action is allowed and returns the container's ID on its own engine. @throws StackError `precondition` */
-async function allowed(view: View, reference: string, deed: string): Promise<string> {
+async function requireAllowed(view: SwarmView, reference: string, action: string): Promise<string> {
   const slot = await view.find(reference);
-  const why = refusal(slot, deed);
+  const why = refusal(slot, action);
   if (why !== null) throw new StackError('precondition', why);
   return slot?.details.container.id ?? reference;
 }
 
 /** Leaves starting to Swarm: a restarted task container would run alongside its replacement on the same data. */
-function controlOf(control: Control, view: View): Control {
+function createSwarmControl(control: ContainerControl, view: SwarmView): ContainerControl {
   const guarded =
-    <Rest extends readonly unknown[], T>(deed: string, call: (id: string, ...rest: Rest) => Promise<T>) =>
+    <Rest extends readonly unknown[], T>(action: string, call: (id: string, ...rest: Rest) => Promise<T>) =>
     async (id: string, ...rest: Rest): Promise<T> =>
-      call(await allowed(view, id, deed), ...rest);
+      call(await requireAllowed(view, id, action), ...rest);
   return {
     async start(id) {
       const slot = await view.find(id);

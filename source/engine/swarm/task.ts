@@ -1,12 +1,12 @@
 import { toDetails } from '../details.ts';
 import type { ContainerDetails } from '../types.ts';
-import type { Image, Node, Service, Task } from './manager.ts';
+import type { Image, Service, SwarmNode, Task } from './manager.ts';
 
 /** A task with its service, node and image. */
-export type Placed = {
+export type PlacedTask = {
   readonly task: Task;
   readonly service: Service;
-  readonly node: Node | undefined;
+  readonly node: SwarmNode | undefined;
   readonly image: Image;
 };
 
@@ -14,14 +14,14 @@ export const taskLabel = 'com.docker.swarm.task.name';
 export const serviceLabel = 'com.docker.swarm.service.name';
 
 /** Returns the task's name (`shop_db.1.k3x…`), which is also the name of its container. */
-export const taskName = ({ task, service }: Placed): string =>
+export const taskName = ({ task, service }: PlacedTask): string =>
   `${service.Spec.Name}.${task.Slot ?? task.NodeID}.${task.ID}`;
 
-export const nodeName = ({ Description, ID }: Node): string =>
+export const nodeName = ({ Description, ID }: SwarmNode): string =>
   (Description.Hostname ?? ID).replace(/^([^\d.][^.]*)\..*/, '$1');
 
 /** A manager that has just become the leader may be listed at 0.0.0.0. */
-const addressOf = ({ Status, ManagerStatus }: Node): string | undefined =>
+const addressOf = ({ Status, ManagerStatus }: SwarmNode): string | undefined =>
   Status.Addr === '0.0.0.0' ? ManagerStatus?.Addr.replace(/^\[|\]?:\d+$/g, '') : Status.Addr;
 
 function stateOf({ Status: { State, ContainerStatus } }: Task): string {
@@ -31,10 +31,10 @@ function stateOf({ Status: { State, ContainerStatus } }: Task): string {
 }
 
 /** Builds container details from the manager's data, for a task on a node whose engine is not connected. */
-export function detailsOf(placed: Placed): ContainerDetails {
+export function taskDetailsOf(placed: PlacedTask): ContainerDetails {
   const { task, service, node, image } = placed;
   const { Status, Spec } = task;
-  const [spec, made] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
+  const [spec, imageConfig] = [Spec.ContainerSpec ?? {}, image.Config ?? {}];
   const id = Status.ContainerStatus?.ContainerID || task.ID;
   const HostIp = node && addressOf(node);
   // Only `mode: host` ports are used, because the routing mesh sends a connection to an arbitrary replica.
@@ -44,7 +44,10 @@ export function detailsOf(placed: Placed): ContainerDetails {
   ]);
   const details = toDetails({
     Id: id,
-    Args: [...(spec.Command ?? made.Entrypoint ?? []), ...(spec.Args ?? (spec.Command ? [] : made.Cmd) ?? [])],
+    Args: [
+      ...(spec.Command ?? imageConfig.Entrypoint ?? []),
+      ...(spec.Args ?? (spec.Command ? [] : imageConfig.Cmd) ?? []),
+    ],
     State: {
       Status: stateOf(task),
       ExitCode: Status.ContainerStatus?.ExitCode ?? 0,
@@ -53,10 +56,15 @@ export function detailsOf(placed: Placed): ContainerDetails {
     },
     Config: {
       Image: spec.Image ?? '',
-      Hostname: filled(spec.Hostname ?? id.slice(0, 12), placed),
-      Env: [...(made.Env ?? []), ...(spec.Env ?? []).map((line) => filled(line, placed))],
-      Labels: { ...made.Labels, ...spec.Labels, [taskLabel]: taskName(placed), [serviceLabel]: service.Spec.Name },
-      ExposedPorts: made.ExposedPorts ?? null,
+      Hostname: expandTemplates(spec.Hostname ?? id.slice(0, 12), placed),
+      Env: [...(imageConfig.Env ?? []), ...(spec.Env ?? []).map((line) => expandTemplates(line, placed))],
+      Labels: {
+        ...imageConfig.Labels,
+        ...spec.Labels,
+        [taskLabel]: taskName(placed),
+        [serviceLabel]: service.Spec.Name,
+      },
+      ExposedPorts: imageConfig.ExposedPorts ?? null,
     },
     HostConfig: { Memory: Spec.Resources?.Limits?.MemoryBytes ?? 0, PortBindings: Object.fromEntries(published) },
   });
@@ -64,7 +72,7 @@ export function detailsOf(placed: Placed): ContainerDetails {
 }
 
 /** Returns the task's networks. The aliases include all its Swarm DNS names and the service's virtual IP. */
-export function networksOf(placed: Placed): ContainerDetails['networks'] {
+export function networksOf(placed: PlacedTask): ContainerDetails['networks'] {
   const { task, service } = placed;
   const bare = (cidr: string | undefined): string | null => cidr?.replace(/\/\d+$/, '') ?? null;
   return (task.NetworksAttachments ?? [])
@@ -78,7 +86,7 @@ export function networksOf(placed: Placed): ContainerDetails['networks'] {
 }
 
 /** Expands Swarm templates, which the manager stores unexpanded and the node normally fills in. */
-function filled(text: string, placed: Placed): string {
+function expandTemplates(text: string, placed: PlacedTask): string {
   const { task, service, node } = placed;
   const values: Readonly<Record<string, string | number | undefined>> = {
     'Service.ID': service.ID,

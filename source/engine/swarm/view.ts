@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
 import type { ContainerDetails, Engine } from '../types.ts';
-import { type Manager, noState } from './manager.ts';
-import { isTask, type Slot, slotsOf } from './slots.ts';
+import { emptySwarmState, type Manager } from './manager.ts';
+import { isTask, type SwarmSlot, slotsOf } from './slots.ts';
 
 /** The slots of a swarm, based on the latest responses of the manager and the connected engines. */
-export type View = Pick<Engine, 'list' | 'inspect'> & {
-  slots(): readonly Slot[];
+export type SwarmView = Pick<Engine, 'list' | 'inspect'> & {
+  slots(): readonly SwarmSlot[];
   /** Looks up a slot by name or container ID. */
-  slot(reference: string): Slot | undefined;
+  slot(reference: string): SwarmSlot | undefined;
   /** Like `slot`, but first lists the containers if the data is missing or stale. */
-  find(reference: string): Promise<Slot | undefined>;
+  find(reference: string): Promise<SwarmSlot | undefined>;
   /** Whether a container belongs to a task, including one that has been replaced. */
   hadTask(id: string): boolean;
   forget(id: string): void;
@@ -17,39 +17,44 @@ export type View = Pick<Engine, 'list' | 'inspect'> & {
   refresh(): Promise<void>;
 };
 
-const freshMs = 1_500;
+const maxAgeMs = 1_500;
 
 /** Creates the view. `isConnected` returns whether `engine` includes the given node's engine. */
-export function viewOf(engine: Engine, manager: Manager, isConnected: (nodeId: string | undefined) => boolean): View {
+export function createSwarmView(
+  engine: Engine,
+  manager: Manager,
+  isConnected: (nodeId: string | undefined) => boolean,
+): SwarmView {
   let containers: Map<string, ContainerDetails> | null = null;
-  let state = noState;
-  let blind: string | null = null;
-  let merged: readonly Slot[] | null = null;
-  let asking: Promise<void> | null = null;
-  let askedAt = Number.NEGATIVE_INFINITY;
+  let state = emptySwarmState;
+  let managerProblem: string | null = null;
+  let merged: readonly SwarmSlot[] | null = null;
+  let pendingRefresh: Promise<void> | null = null;
+  let refreshedAt = Number.NEGATIVE_INFINITY;
 
-  const slots = (): readonly Slot[] => {
-    merged ??= slotsOf([...(containers?.values() ?? [])], state, blind);
+  const slots = (): readonly SwarmSlot[] => {
+    merged ??= slotsOf([...(containers?.values() ?? [])], state, managerProblem);
     return merged;
   };
-  const slot: View['slot'] = (reference) =>
+  const slot: SwarmView['slot'] = (reference) =>
     slots().find(({ details: { container } }) => container.id === reference || container.name === reference);
 
-  async function ask(): Promise<void> {
+  async function fetchState(): Promise<void> {
     try {
       state = await manager.state(state);
-      blind = null;
+      managerProblem = null;
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
-      blind = error.kind === 'precondition' ? error.message : 'no manager answers, as when they have lost their quorum';
+      managerProblem =
+        error.kind === 'precondition' ? error.message : 'no manager answers, as when they have lost their quorum';
     } finally {
-      [merged, asking, askedAt] = [null, null, performance.now()];
+      [merged, pendingRefresh, refreshedAt] = [null, null, performance.now()];
     }
   }
 
   function refresh(): Promise<void> {
-    asking ??= ask();
-    return asking;
+    pendingRefresh ??= fetchState();
+    return pendingRefresh;
   }
 
   async function list(): Promise<readonly ContainerDetails[]> {
@@ -59,9 +64,12 @@ export function viewOf(engine: Engine, manager: Manager, isConnected: (nodeId: s
     return [...all.filter((details) => !isTask(details)), ...slots().map(({ details }) => details)];
   }
 
-  async function find(reference: string): Promise<Slot | undefined> {
+  async function find(reference: string): Promise<SwarmSlot | undefined> {
     // Skip the refresh if the manager is hanging, so that it does not delay requests to a node.
-    if (containers === null || (blind === null && performance.now() - askedAt > freshMs && asking === null))
+    if (
+      containers === null ||
+      (managerProblem === null && performance.now() - refreshedAt > maxAgeMs && pendingRefresh === null)
+    )
       await list();
     return slot(reference);
   }

@@ -1,8 +1,8 @@
-import { stampReader } from '../stamp.ts';
-import type { LineKind, Moment } from '../types.ts';
+import { createTimestampReader } from '../stamp.ts';
+import type { LineKind, LogTimestamp } from '../types.ts';
 
 /** Identifies the log stream that an archive file belongs to. */
-export type Archived = { readonly service: string; readonly container: string };
+export type ArchivedStream = { readonly service: string; readonly container: string };
 
 /** An archive file, as described by its file name. */
 export type ArchiveFile = {
@@ -36,15 +36,15 @@ export function byStart(a: ArchiveFile, b: ArchiveFile): number {
 }
 
 /** Formats the header line of an archive file, which holds the details that do not fit in the file name. */
-export function headLine({ service, container }: Archived): string {
+export function formatArchiveHeader({ service, container }: ArchivedStream): string {
   return `# paws-top archive 1 ${JSON.stringify({ service, container })}\n`;
 }
 
 /** Returns null if the line is not an archive header. */
-export function parseHeadLine(line: string): Archived | null {
+export function parseArchiveHeader(line: string): ArchivedStream | null {
   if (!line.startsWith('# paws-top archive 1 {')) return null;
   try {
-    const { service, container } = JSON.parse(line.slice(line.indexOf('{'))) as Partial<Archived>;
+    const { service, container } = JSON.parse(line.slice(line.indexOf('{'))) as Partial<ArchivedStream>;
     return typeof service === 'string' && typeof container === 'string' ? { service, container } : null;
   } catch {
     return null;
@@ -55,7 +55,7 @@ let stampedSecond = Number.NaN;
 let stampedText = '';
 
 /** Formats a timestamp as `2026-11-23T21:10:57.123456789Z`. */
-export function stampText({ ms, ns }: Moment): string {
+export function stampText({ ms, ns }: LogTimestamp): string {
   const second = Math.floor(ms / 1_000);
   if (second !== stampedSecond) {
     stampedSecond = second;
@@ -66,9 +66,9 @@ export function stampText({ ms, ns }: Moment): string {
 
 /** Returns a parser for archive lines (`2026-11-23T21:10:57.123456789Z out text`). Malformed lines are skipped. */
 export function archivedLineReader(
-  found: (at: Moment, kind: LineKind, text: Uint8Array) => void,
+  found: (at: LogTimestamp, kind: LineKind, text: Uint8Array) => void,
 ): (bytes: Uint8Array, from: number, to: number) => void {
-  const stamp = stampReader();
+  const stamp = createTimestampReader();
   return (bytes, from, to) => {
     const at = stamp.read(bytes, from, to);
     if (at < 0) return;

@@ -3,20 +3,20 @@ import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { constants, createGunzip } from 'node:zlib';
 import { StackError } from '../../base/errors.ts';
-import type { LineKind, Moment } from '../types.ts';
+import type { LineKind, LogTimestamp } from '../types.ts';
 import {
-  type Archived,
+  type ArchivedStream,
   type ArchiveFile,
   archivedLineReader,
   byStart,
+  parseArchiveHeader,
   parseArchiveName,
-  parseHeadLine,
 } from './archive-format.ts';
 
 /** The archive files of one container, oldest first. */
-export type ArchivedSource = Archived & { readonly files: readonly ArchiveFile[] };
+export type ArchivedSource = ArchivedStream & { readonly files: readonly ArchiveFile[] };
 
-export type Archive = {
+export type LogArchive = {
   readonly dir: string;
   /** Sorted by service, then by container. */
   readonly sources: readonly ArchivedSource[];
@@ -25,17 +25,17 @@ export type Archive = {
 };
 
 /** Lists the log archive in a directory. Throws StackError `precondition` if the directory cannot be read. */
-export async function openArchive(dir: string): Promise<Archive> {
+export async function openArchive(dir: string): Promise<LogArchive> {
   const entries = await readdir(dir, { withFileTypes: true }).catch((cause: unknown) => {
     throw new StackError('precondition', `${dir} cannot be read; name a directory that --archive has written`, {
       cause,
     });
   });
-  const sources = new Map<string, Archived & { files: ArchiveFile[] }>();
+  const sources = new Map<string, ArchivedStream & { files: ArchiveFile[] }>();
   const foreign: string[] = [];
   for (const { name } of entries.filter((entry) => entry.isFile())) {
     const file = parseArchiveName(name);
-    const archived = file === null ? null : await headOf(join(dir, name));
+    const archived = file === null ? null : await readHeader(join(dir, name));
     if (archived === 'nothing') continue;
     if (file === null || archived === null) {
       foreign.push(name);
@@ -52,23 +52,23 @@ export async function openArchive(dir: string): Promise<Archive> {
 }
 
 /** Reads a file's header. null: not an archive file. 'nothing': empty, e.g. the writer was killed before its first flush. */
-async function headOf(path: string): Promise<Archived | null | 'nothing'> {
-  let archived: Archived | null | 'nothing' = 'nothing';
-  const trouble = await readLines(path, (bytes, from, to) => {
-    archived = parseHeadLine(Buffer.from(bytes.subarray(from, to)).toString());
+async function readHeader(path: string): Promise<ArchivedStream | null | 'nothing'> {
+  let archived: ArchivedStream | null | 'nothing' = 'nothing';
+  const readError = await readLines(path, (bytes, from, to) => {
+    archived = parseArchiveHeader(Buffer.from(bytes.subarray(from, to)).toString());
     return false;
   });
-  return trouble === null ? archived : null;
+  return readError === null ? archived : null;
 }
 
-export type ReadOptions = {
+export type ArchiveReadOptions = {
   readonly dir: string;
   readonly files: readonly ArchiveFile[];
   /** Skips lines older than this. */
-  readonly since: Moment | null;
+  readonly since: LogTimestamp | null;
   /** Reads only the last N lines; null reads all. */
   readonly tail: number | null;
-  readonly line: (at: Moment, kind: LineKind, text: Uint8Array) => void;
+  readonly line: (at: LogTimestamp, kind: LineKind, text: Uint8Array) => void;
   /** Backpressure: awaited after each chunk, resolves when the consumer can take more. */
   readonly ready: () => Promise<void>;
   /** Prints a one-line warning about a file that cannot be read to its end. */
@@ -77,7 +77,7 @@ export type ReadOptions = {
 };
 
 /** Reads the archived lines of one container in the order they were written, oldest first. */
-export async function readArchived(options: ReadOptions): Promise<void> {
+export async function readArchivedLines(options: ArchiveReadOptions): Promise<void> {
   const { dir, since, tail, line, ready, say, signal } = options;
   const files =
     since === null
@@ -96,7 +96,7 @@ export async function readArchived(options: ReadOptions): Promise<void> {
     skip = Math.max(0, -left);
     if (tail === 0) return;
   }
-  const wanted = (at: Moment): boolean =>
+  const wanted = (at: LogTimestamp): boolean =>
     since === null || at.ms > since.ms || (at.ms === since.ms && at.ns >= since.ns);
   const read = archivedLineReader((at, kind, text) => {
     if (!wanted(at)) return;
@@ -105,7 +105,7 @@ export async function readArchived(options: ReadOptions): Promise<void> {
   });
   for (const { name } of files.slice(first)) {
     if (signal.aborted) return;
-    const trouble = await readLines(
+    const readError = await readLines(
       join(dir, name),
       (bytes, from, to) => {
         read(bytes, from, to);
@@ -113,10 +113,10 @@ export async function readArchived(options: ReadOptions): Promise<void> {
       },
       ready,
     );
-    if (trouble !== null) say(`${name} is damaged (${trouble}); what stands after that place is left out`);
+    if (readError !== null) say(`${name} is damaged (${readError}); what stands after that place is left out`);
   }
 
-  async function count(path: string, from: Moment | null): Promise<number> {
+  async function count(path: string, from: LogTimestamp | null): Promise<number> {
     let lines = 0;
     const reader = archivedLineReader((at) => {
       if (from === null || wanted(at)) lines += 1;

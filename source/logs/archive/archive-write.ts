@@ -3,15 +3,22 @@ import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
 import { constants, createGzip, type Gzip } from 'node:zlib';
-import type { Line } from '../types.ts';
-import { type Archived, archiveName, byStart, headLine, parseArchiveName, stampText } from './archive-format.ts';
+import type { LogLine } from '../types.ts';
+import {
+  type ArchivedStream,
+  archiveName,
+  byStart,
+  formatArchiveHeader,
+  parseArchiveName,
+  stampText,
+} from './archive-format.ts';
 
-export type ArchiveOptions = {
+export type ArchiveWriterOptions = {
   readonly dir: string;
   /** Maximum total size of the archive files, in bytes. */
   readonly limit: number;
   /** Returns the service and container for a source index. */
-  readonly sourceOf: (source: number) => Archived;
+  readonly sourceOf: (source: number) => ArchivedStream;
   /** Prints a one-line notice about files that were removed to stay below the limit. */
   readonly say: (line: string) => void;
   /** A file is rotated after this many uncompressed bytes or this many ms. Defaults: 8 MiB, 1 h. */
@@ -22,7 +29,7 @@ export type ArchiveOptions = {
 
 export type ArchiveWriter = {
   /** Copies the line. Returns false if the write backlog is full; `written` resolves once it has drained. */
-  add(line: Line): boolean;
+  add(line: LogLine): boolean;
   written(): Promise<void>;
   /**
    * Writes all buffered lines to disk so that they survive a process exit, rotates the files that are due, and removes
@@ -32,7 +39,7 @@ export type ArchiveWriter = {
   close(): Promise<void>;
 };
 
-type Current = {
+type OpenArchiveFile = {
   readonly name: string;
   readonly gzip: Gzip;
   readonly closed: Promise<void>;
@@ -40,32 +47,32 @@ type Current = {
 };
 
 type Stream = {
-  readonly archived: Archived;
+  readonly archived: ArchivedStream;
   /** Formatted lines waiting to be written, in bytes 0 to `used`. */
   pending: Buffer;
   used: number;
   /** Timestamp of the first pending line, in epoch ms. */
   pendingSince: number;
-  current: Current | null;
+  current: OpenArchiveFile | null;
   /** Uncompressed bytes written to the current file. */
   raw: number;
 };
 
 const pendingBytes = 64 * 1024;
 /** Size of the write backlog at which `add` signals backpressure. */
-const mostBehind = 8 * 2 ** 20;
+const maxBacklogBytes = 8 * 2 ** 20;
 
 /** Creates the directory and returns a writer that stores each source's lines in a series of gzip files. */
-export async function openArchiveWriter(options: ArchiveOptions): Promise<ArchiveWriter> {
+export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<ArchiveWriter> {
   const { dir, limit, sourceOf, say, rotateBytes = 8 * 2 ** 20, rotateMs = 3_600_000, now = Date.now } = options;
   const streams = new Map<number, Stream>();
-  let behind = 0;
+  let backlogBytes = 0;
   let failure: unknown = null;
   let work: Promise<void> = Promise.resolve();
   await mkdir(dir, { recursive: true, mode: 0o700 });
 
   /** The rotation size: small enough that the open files, which cannot be pruned, leave room for the closed ones. */
-  const mostRaw = () => Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * streams.size)));
+  const maxUncompressedBytes = () => Math.min(rotateBytes, Math.max(64 * 1024, limit / (2 * streams.size)));
 
   function streamOf(source: number): Stream {
     const known = streams.get(source);
@@ -76,13 +83,13 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
     return stream;
   }
 
-  function add({ source, kind, at, text, cut }: Line): boolean {
+  function add({ source, kind, at, text, cut }: LogLine): boolean {
     const stream = streamOf(source);
     const head = `${stampText(at)} ${kind} `;
     const tail = cut === 0 ? '\n' : ` … ${cut} bytes left out\n`;
     const length = head.length + text.length + Buffer.byteLength(tail);
     if (stream.used + length > stream.pending.length) {
-      hand(stream);
+      submitPending(stream);
       if (length > stream.pending.length) stream.pending = Buffer.allocUnsafeSlow(length);
     }
     if (stream.used === 0) stream.pendingSince = at.ms;
@@ -90,11 +97,11 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
     stream.pending.set(text, stream.used);
     stream.used += text.length;
     stream.used += stream.pending.write(tail, stream.used);
-    return behind < mostBehind;
+    return backlogBytes < maxBacklogBytes;
   }
 
   /** Queues a write step. The first error is stored and later thrown by `written`, `flush` and `close`. */
-  function then(step: () => Promise<void>): Promise<void> {
+  function enqueue(step: () => Promise<void>): Promise<void> {
     work = work.then(step).catch((error: unknown) => {
       failure ??= error;
     });
@@ -102,28 +109,28 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
   }
 
   /** Queues the stream's pending lines for compression. */
-  function hand(stream: Stream): void {
+  function submitPending(stream: Stream): void {
     if (stream.used === 0) return;
     const bytes = stream.pending.subarray(0, stream.used);
     const { pendingSince } = stream;
     stream.pending = Buffer.allocUnsafeSlow(pendingBytes);
     stream.used = 0;
-    behind += bytes.length;
-    void then(async () => {
+    backlogBytes += bytes.length;
+    void enqueue(async () => {
       try {
         stream.current ??= await begin(stream.archived, pendingSince);
         stream.raw += bytes.length;
         await new Promise<void>((resolve, reject) => {
           stream.current?.gzip.write(bytes, (error) => (error ? reject(error) : resolve()));
         });
-        if (stream.raw >= mostRaw()) await end(stream);
+        if (stream.raw >= maxUncompressedBytes()) await end(stream);
       } finally {
-        behind -= bytes.length;
+        backlogBytes -= bytes.length;
       }
     });
   }
 
-  async function begin(archived: Archived, startedAt: number): Promise<Current> {
+  async function begin(archived: ArchivedStream, startedAt: number): Promise<OpenArchiveFile> {
     for (let copy = 0; ; copy++) {
       const name = archiveName(archived.service, startedAt, copy);
       try {
@@ -134,7 +141,7 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
           failure ??= error;
           gzip.destroy();
         });
-        gzip.write(headLine(archived));
+        gzip.write(formatArchiveHeader(archived));
         return { name, gzip, closed, openedAt: now() };
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
@@ -184,14 +191,14 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
     if (removed > 0) {
       const files = removed === 1 ? 'the oldest file' : `the ${removed} oldest files`;
       say(
-        `removed ${files} (${mebibytes(freed)}), begun until ${new Date(last).toISOString()}: the limit is ${mebibytes(limit)}`,
+        `removed ${files} (${formatMebibytes(freed)}), begun until ${new Date(last).toISOString()}: the limit is ${formatMebibytes(limit)}`,
       );
     }
   }
 
   async function all(step: (stream: Stream) => Promise<void>): Promise<void> {
-    for (const stream of streams.values()) hand(stream);
-    await then(async () => {
+    for (const stream of streams.values()) submitPending(stream);
+    await enqueue(async () => {
       for (const stream of streams.values()) await step(stream);
       await prune();
     });
@@ -213,6 +220,6 @@ export async function openArchiveWriter(options: ArchiveOptions): Promise<Archiv
   }
 }
 
-function mebibytes(bytes: number): string {
+function formatMebibytes(bytes: number): string {
   return `${(bytes / 2 ** 20).toFixed(bytes < 10 * 2 ** 20 ? 1 : 0)} MB`;
 }

@@ -3,7 +3,7 @@ import type { SharedLines } from '../types.ts';
 /** The protocol between the main thread and the search worker. One job runs at a time. */
 
 /** Indexes into the shared Int32Array (size `controls.length`) through which the threads communicate during a job. */
-export const controls = {
+export const controlIndex = {
   /** Incremented by the main thread to cancel the current job. */
   generation: 0,
   /** Written by the worker: the 1-based number of the line being tested; 0: not started; -1: done. */
@@ -11,43 +11,43 @@ export const controls = {
   length: 2,
 } as const;
 
-export type Control = Int32Array<SharedArrayBuffer>;
+export type SearchControlArray = Int32Array<SharedArrayBuffer>;
 
 /** Result per line. `none`: not tested, e.g. because the text was moved meanwhile; `miss`: no match; `hit`: match. */
-export const verdict = { none: 0, miss: 1, hit: 2 } as const;
+export const matchResult = { none: 0, miss: 1, hit: 2 } as const;
 
 /** The arguments for `new RegExp`. */
-export type Expression = { readonly source: string; readonly flags: string };
+export type RegexSpec = { readonly source: string; readonly flags: string };
 
-export type Marks = readonly (readonly [number, number])[];
+export type MatchRanges = readonly (readonly [number, number])[];
 
 /** Shared memory, sent to a worker once, for searching a log buffer. Holding jobs and results here avoids garbage. */
-export type Desk = {
+export type SearchWorkspace = {
   readonly lines: Omit<SharedLines, 'chunks'>;
   /** The slots to test; `verdicts` receives the result for each. */
   readonly slots: Int32Array<SharedArrayBuffer>;
   readonly verdicts: Uint8Array<SharedArrayBuffer>;
 };
 
-export type Work =
+export type SearchWork =
   | {
       /** Tests the first `count` slots in the shared workspace. */
       readonly kind: 'slots';
       readonly count: number;
       /** The workspace and chunks that the worker has not received yet. null if it already has the workspace. */
-      readonly desk: Desk | null;
+      readonly desk: SearchWorkspace | null;
       readonly chunks: readonly SharedArrayBuffer[];
     }
   | { readonly kind: 'texts'; readonly texts: readonly string[] }
   | { readonly kind: 'marks'; readonly texts: readonly string[] };
 
-export type Job = { readonly generation: number; readonly expression: Expression; readonly work: Work };
+export type SearchJob = { readonly generation: number; readonly expression: RegexSpec; readonly work: SearchWork };
 
 /** Why a job failed. `cannot`: the regular expression is too large, or runs out of memory on a line. */
-export type Failure = 'slow' | 'cannot' | 'superseded' | 'closed';
+export type SearchFailure = 'slow' | 'cannot' | 'superseded' | 'closed';
 
 /** The user-facing message for each failure. */
-export const troubles: Record<Failure, string> = {
+export const searchFailureMessages: Record<SearchFailure, string> = {
   slow: 'takes too long on a line',
   cannot: 'needs too much memory',
   superseded: 'was given up',
@@ -55,8 +55,8 @@ export const troubles: Record<Failure, string> = {
 };
 
 /** `tested` and `verdicts` may cover fewer lines than requested; the caller must resubmit the rest. */
-export type Answer =
+export type SearchJobResult =
   | { readonly kind: 'tested'; readonly count: number }
   | { readonly kind: 'verdicts'; readonly verdicts: Uint8Array }
-  | { readonly kind: 'marks'; readonly marks: readonly Marks[] }
-  | { readonly kind: 'failed'; readonly failure: Failure };
+  | { readonly kind: 'marks'; readonly marks: readonly MatchRanges[] }
+  | { readonly kind: 'failed'; readonly failure: SearchFailure };

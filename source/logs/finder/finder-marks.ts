@@ -1,21 +1,21 @@
-import type { Marks } from './finder-jobs.ts';
+import type { MatchRanges } from './finder-jobs.ts';
 
 /** Enough for the texts on screen plus a few screens of scrolling in each direction. */
-const kept = 1000;
+const maxCachedTexts = 1000;
 
 /** Caches the match ranges of the current search by text, and queues cache misses for the worker. */
-export type MarkCache = {
+export type MatchRangeCache = {
   /** Returns null on a cache miss and queues the text. */
-  get(text: string): Marks | null;
+  get(text: string): MatchRanges | null;
   /** Removes and returns the queued texts. */
   take(): readonly string[];
-  put(texts: readonly string[], marks: readonly Marks[]): void;
+  put(texts: readonly string[], marks: readonly MatchRanges[]): void;
   clear(): void;
 };
 
-export function createMarkCache(): MarkCache {
+export function createMatchRangeCache(): MatchRangeCache {
   /** Oldest first. null: requested but not computed yet. */
-  const known = new Map<string, Marks | null>();
+  const known = new Map<string, MatchRanges | null>();
   let waiting: string[] = [];
   return {
     get(text) {
@@ -24,7 +24,7 @@ export function createMarkCache(): MarkCache {
       known.set(text, null);
       waiting.push(text);
       for (const oldest of known.keys()) {
-        if (known.size <= kept) break;
+        if (known.size <= maxCachedTexts) break;
         known.delete(oldest);
       }
       return null;

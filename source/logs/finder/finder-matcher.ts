@@ -1,13 +1,13 @@
 import { StackError } from '../../base/errors.ts';
-import { type Expression, troubles, verdict } from './finder-jobs.ts';
-import { parsePattern } from './finder-pattern.ts';
-import { createThread } from './finder-thread.ts';
+import { matchResult, type RegexSpec, searchFailureMessages } from './finder-jobs.ts';
+import { parseSearchPattern } from './finder-pattern.ts';
+import { createSearchThread } from './finder-thread.ts';
 
 /** Approximate number of UTF-16 code units sent per job, because the worker has little memory. */
 const batchLength = 1_000_000;
 
 /** Runs a regular expression in a worker thread, so that no pattern can hang the process. */
-export type Matcher = {
+export type RegexMatcher = {
   /** Returns for each text whether it matches, ignoring colour codes. Concurrent calls are queued. */
   test(texts: readonly string[]): Promise<readonly boolean[]>;
   close(): void;
@@ -18,11 +18,11 @@ export type Matcher = {
  * search. Throws StackError `usage` for an invalid pattern. `test` rejects with `timeout` if a line takes more than a
  * second, with `rejected` if the expression cannot be run, and with `closed` after `close`.
  */
-export function createMatcher(pattern: string): Matcher {
-  const expression = parsePattern(pattern);
+export function createRegexMatcher(pattern: string): RegexMatcher {
+  const expression = parseSearchPattern(pattern);
   if ('trouble' in expression) throw new StackError('usage', expression.trouble);
-  const parsed: Expression = expression;
-  const thread = createThread({ keepsAlive: true });
+  const parsed: RegexSpec = expression;
+  const thread = createSearchThread({ keepsAlive: true });
   let last: Promise<unknown> = Promise.resolve();
 
   async function testAll(texts: readonly string[]): Promise<readonly boolean[]> {
@@ -30,19 +30,21 @@ export function createMatcher(pattern: string): Matcher {
     for (let from = 0; from < texts.length; from = matches.length) {
       let to = from + 1;
       for (let length = 0; to < texts.length && length < batchLength; to++) length += (texts[to - 1]?.length ?? 0) + 1;
-      for (const matched of await ask(texts.slice(from, to))) matches.push(matched);
+      for (const matched of await testBatch(texts.slice(from, to))) matches.push(matched);
     }
     return matches;
   }
 
-  async function ask(texts: readonly string[]): Promise<readonly boolean[]> {
-    const begun = performance.now();
+  async function testBatch(texts: readonly string[]): Promise<readonly boolean[]> {
+    const startedAt = performance.now();
     const answer = await thread.ask(parsed, () => ({ kind: 'texts', texts }));
-    if (answer.kind === 'verdicts') return Array.from(answer.verdicts, (given) => given === verdict.hit);
-    const tookMs = performance.now() - begun;
+    if (answer.kind === 'verdicts') return Array.from(answer.verdicts, (given) => given === matchResult.hit);
+    const tookMs = performance.now() - startedAt;
     const failure = answer.kind === 'failed' ? answer.failure : 'cannot';
     if (failure === 'closed') throw new StackError('closed', 'the search was ended', { tookMs });
-    throw new StackError(failure === 'slow' ? 'timeout' : 'rejected', `${pattern} ${troubles[failure]}`, { tookMs });
+    throw new StackError(failure === 'slow' ? 'timeout' : 'rejected', `${pattern} ${searchFailureMessages[failure]}`, {
+      tookMs,
+    });
   }
 
   return {

@@ -1,4 +1,4 @@
-import type { Expression } from './finder-jobs.ts';
+import type { RegexSpec } from './finder-jobs.ts';
 
 /** Regex syntax in which uppercase is not a literal letter: `\S`, `\x4A`, `\cJ` and group names. */
 const notLetters = /\\(?:x[\da-f]{2}|u[\da-f]{4}|c[a-z]|k<\w*>|.)|\(\?<\w+>/gis;
@@ -7,14 +7,14 @@ const notLetters = /\\(?:x[\da-f]{2}|u[\da-f]{4}|c[a-z]|k<\w*>|.)|\(\?<\w+>/gis;
  * Parses a search pattern or returns why it is invalid. An all-lowercase pattern is case-insensitive. The `u` and `v`
  * flags are not set: they reject `\-`, `\"` and a bare `{` (as in `{"level"`), which users bring from grep and JSON.
  */
-export function parsePattern(pattern: string): Expression | { readonly trouble: string } {
+export function parseSearchPattern(pattern: string): RegexSpec | { readonly trouble: string } {
   const flags = /\p{Lu}/u.test(pattern.replace(notLetters, '')) ? '' : 'i';
   try {
     new RegExp(pattern, flags);
     return { source: pattern, flags };
   } catch (error) {
     // "Invalid regular expression: /(/i: Unterminated group"
-    const why = /: ([^:]+)$/.exec(error instanceof Error ? error.message : '')?.[1] ?? 'it cannot be read';
-    return { trouble: `not a regular expression (${why.charAt(0).toLowerCase()}${why.slice(1)})` };
+    const reason = /: ([^:]+)$/.exec(error instanceof Error ? error.message : '')?.[1] ?? 'it cannot be read';
+    return { trouble: `not a regular expression (${reason.charAt(0).toLowerCase()}${reason.slice(1)})` };
   }
 }

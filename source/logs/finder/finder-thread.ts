@@ -1,64 +1,70 @@
 import { Worker } from 'node:worker_threads';
-import { type Answer, type Control, controls, type Expression, type Work } from './finder-jobs.ts';
+import {
+  controlIndex,
+  type RegexSpec,
+  type SearchControlArray,
+  type SearchJobResult,
+  type SearchWork,
+} from './finder-jobs.ts';
 
 /** Timeout for matching one line: for a current job, and for a job that has been superseded. */
-const lineMs = { wanted: 1000, superseded: 250 };
+const lineTimeoutMs = { wanted: 1000, superseded: 250 };
 /** A worker that has not started the job by then is considered hung. */
-const startMs = 10_000;
-const lookMs = 50;
+const startTimeoutMs = 10_000;
+const pollIntervalMs = 50;
 
 /** The search worker. It is started by the first job and replaced if it hangs. */
-export type Thread = {
+export type SearchThread = {
   /** Runs one job at a time and never rejects. `fresh` is true if the worker is new and has no state from earlier jobs. */
-  ask(expression: Expression, makeWork: (fresh: boolean) => Work): Promise<Answer>;
+  ask(expression: RegexSpec, makeWork: (fresh: boolean) => SearchWork): Promise<SearchJobResult>;
   /** Cancels the current job. The worker returns its partial results before it tests the next line. */
   supersede(): void;
   close(): void;
 };
 
 /** If `keepsAlive` is true, a pending job keeps the process from exiting. */
-export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): Thread {
-  const control: Control = new Int32Array(new SharedArrayBuffer(controls.length * 4));
+export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolean }): SearchThread {
+  const control: SearchControlArray = new Int32Array(new SharedArrayBuffer(controlIndex.length * 4));
   let worker: Worker | null = null;
   let closed = false;
-  let awaited: { readonly resolve: (answer: Answer) => void; readonly watch: NodeJS.Timeout } | null = null;
+  let awaited: { readonly resolve: (settleJob: SearchJobResult) => void; readonly watch: NodeJS.Timeout } | null = null;
   let superseded = false;
 
-  function answer(given: Answer): void {
+  function settleJob(result: SearchJobResult): void {
     if (awaited === null) return;
     const { resolve, watch } = awaited;
     awaited = null;
     clearInterval(watch);
     worker?.unref();
-    resolve(given);
+    resolve(result);
   }
 
-  function abandon(failure: (Answer & { kind: 'failed' })['failure']): void {
+  function abandon(failure: (SearchJobResult & { kind: 'failed' })['failure']): void {
     const abandoned = worker;
     worker = null;
     void abandoned?.terminate();
-    answer({ kind: 'failed', failure });
+    settleJob({ kind: 'failed', failure });
   }
 
   /** Watchdog for the worker. Only time without progress counts, so a slow machine is not mistaken for a hang. */
   function watchLine(): NodeJS.Timeout {
-    let seen = 0;
+    let lastLine = 0;
     let since = performance.now();
-    const look = () => {
-      const line = Atomics.load(control, controls.line);
+    const checkProgress = () => {
+      const line = Atomics.load(control, controlIndex.line);
       const now = performance.now();
-      if (line !== seen) [seen, since] = [line, now];
-      const limit = line === 0 ? startMs : superseded ? lineMs.superseded : lineMs.wanted;
+      if (line !== lastLine) [lastLine, since] = [line, now];
+      const limit = line === 0 ? startTimeoutMs : superseded ? lineTimeoutMs.superseded : lineTimeoutMs.wanted;
       if (now - since >= limit) abandon(superseded ? 'superseded' : 'slow');
     };
-    return setInterval(look, lookMs).unref();
+    return setInterval(checkProgress, pollIntervalMs).unref();
   }
 
   function start(): Worker {
     const started = startWorker(control);
     // Ignore late events from an abandoned worker; they must not affect its replacement.
     const ended = () => worker === started && abandon('cannot');
-    started.on('message', (given: Answer) => worker === started && answer(given));
+    started.on('message', (result: SearchJobResult) => worker === started && settleJob(result));
     started.on('error', ended);
     started.on('exit', ended);
     return started;
@@ -68,20 +74,20 @@ export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): 
     ask(expression, makeWork) {
       if (closed) return Promise.resolve({ kind: 'failed', failure: 'closed' });
       const fresh = worker === null;
-      const asked = worker ?? start();
-      worker = asked;
+      const activeWorker = worker ?? start();
+      worker = activeWorker;
       superseded = false;
-      Atomics.store(control, controls.line, 0);
-      const generation = Atomics.load(control, controls.generation);
-      asked.postMessage({ generation, expression, work: makeWork(fresh) });
-      if (keepsAlive) asked.ref();
+      Atomics.store(control, controlIndex.line, 0);
+      const generation = Atomics.load(control, controlIndex.generation);
+      activeWorker.postMessage({ generation, expression, work: makeWork(fresh) });
+      if (keepsAlive) activeWorker.ref();
       return new Promise((resolve) => {
         awaited = { resolve, watch: watchLine() };
       });
     },
     supersede() {
       superseded = true;
-      Atomics.add(control, controls.generation, 1);
+      Atomics.add(control, controlIndex.generation, 1);
     },
     close() {
       closed = true;
@@ -90,7 +96,7 @@ export function createThread({ keepsAlive }: { readonly keepsAlive: boolean }): 
   };
 }
 
-function startWorker(control: Control): Worker {
+function startWorker(control: SearchControlArray): Worker {
   // The worker file is next to this module, both in the bundle and in the source tree.
   const name = import.meta.url.endsWith('.ts') ? './finder-worker.ts' : './finder-worker.js';
   const worker = new Worker(new URL(name, import.meta.url), {

@@ -1,7 +1,7 @@
-import { verdict } from './finder-jobs.ts';
+import { matchResult } from './finder-jobs.ts';
 
 /** Search results by slot. A result is valid only for the line that occupied the slot when it was sent to the worker. */
-export type Verdicts = {
+export type SlotMatchResults = {
   isHit(slot: number): boolean;
   /** Whether the slot holds a line that has not been tested yet. */
   isWanted(slot: number): boolean;
@@ -15,26 +15,26 @@ export type Verdicts = {
 };
 
 /** `seq` comes from `SharedLines`. Eviction resets a line's seq, which invalidates its result without a notification. */
-export function createVerdicts(seq: Float64Array, most: number): Verdicts {
+export function createSlotMatchResults(seq: Float64Array, maxSlotsPerJob: number): SlotMatchResults {
   const verdicts = new Uint8Array(seq.length);
-  const testedAs = new Float64Array(seq.length);
-  const sentAs = new Float64Array(most);
-  const isTested = (slot: number) => verdicts[slot] !== verdict.none && testedAs[slot] === seq[slot];
+  const testedSeq = new Float64Array(seq.length);
+  const sentSeq = new Float64Array(maxSlotsPerJob);
+  const isTested = (slot: number) => verdicts[slot] !== matchResult.none && testedSeq[slot] === seq[slot];
   return {
-    isHit: (slot) => verdicts[slot] === verdict.hit && testedAs[slot] === seq[slot],
+    isHit: (slot) => verdicts[slot] === matchResult.hit && testedSeq[slot] === seq[slot],
     isWanted: (slot) => seq[slot] !== 0 && !isTested(slot),
     sent(slots) {
-      for (let index = 0; index < slots.length; index++) sentAs[index] = seq[slots[index] as number] as number;
+      for (let index = 0; index < slots.length; index++) sentSeq[index] = seq[slots[index] as number] as number;
     },
     put(slots, given, count) {
       const moved: number[] = [];
       for (let index = 0; index < count; index++) {
         const slot = slots[index] as number;
         const found = given[index] as number;
-        if (found === verdict.none) moved.push(slot);
-        else if (seq[slot] === sentAs[index]) {
+        if (found === matchResult.none) moved.push(slot);
+        else if (seq[slot] === sentSeq[index]) {
           verdicts[slot] = found;
-          testedAs[slot] = seq[slot] as number;
+          testedSeq[slot] = seq[slot] as number;
         }
       }
       return Int32Array.from([...moved, ...slots.subarray(count)]);
@@ -45,10 +45,10 @@ export function createVerdicts(seq: Float64Array, most: number): Verdicts {
       for (let slot = 0; slot < verdicts.length; slot++) {
         if (!isTested(slot)) continue;
         tested++;
-        if (verdicts[slot] === verdict.hit) hits++;
+        if (verdicts[slot] === matchResult.hit) hits++;
       }
       return { hits, tested };
     },
-    clear: () => void verdicts.fill(verdict.none),
+    clear: () => void verdicts.fill(matchResult.none),
   };
 }

@@ -1,14 +1,14 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { stripped } from '../ansi.ts';
+import { stripEscapeSequences } from '../ansi.ts';
 import {
-  type Answer,
-  type Control,
-  controls,
-  type Desk,
-  type Job,
-  type Marks,
-  verdict,
-  type Work,
+  controlIndex,
+  type MatchRanges,
+  matchResult,
+  type SearchControlArray,
+  type SearchJob,
+  type SearchJobResult,
+  type SearchWork,
+  type SearchWorkspace,
 } from './finder-jobs.ts';
 
 /** The search worker, the only place where a user's regex is run. Only the compiled regex is cached between jobs. */
@@ -16,38 +16,38 @@ import {
 /** The worker returns partial results after this many ms, so that matches appear while the search continues. */
 const sliceMs = 25;
 /** Maximum highlights per displayed text; more would not help the reader. */
-const mostMarks = 500;
+const maxHighlights = 500;
 
-const control = workerData as Control;
-let desk: Desk | null = null;
+const control = workerData as SearchControlArray;
+let desk: SearchWorkspace | null = null;
 const chunks: Buffer[] = [];
 let last: { readonly key: string; readonly expression: RegExp } | null = null;
 
-parentPort?.on('message', (job: Job) => {
-  let answer: Answer;
+parentPort?.on('message', (job: SearchJob) => {
+  let answer: SearchJobResult;
   try {
     answer = run(job);
   } catch {
     // A regex throws on use if it is too large to compile or overflows its stack.
     answer = { kind: 'failed', failure: 'cannot' };
   }
-  Atomics.store(control, controls.line, -1);
+  Atomics.store(control, controlIndex.line, -1);
   parentPort?.postMessage(answer);
 });
 
-function run({ generation, expression: { source, flags }, work }: Job): Answer {
-  Atomics.store(control, controls.line, 1);
-  const isWanted = () => Atomics.load(control, controls.generation) === generation;
+function run({ generation, expression: { source, flags }, work }: SearchJob): SearchJobResult {
+  Atomics.store(control, controlIndex.line, 1);
+  const isWanted = () => Atomics.load(control, controlIndex.generation) === generation;
   const key = `${flags}/${source}`;
   last = last?.key === key ? last : { key, expression: new RegExp(source, flags) };
   const { expression } = last;
   if (work.kind === 'slots') return { kind: 'tested', count: testSlots(expression, work, isWanted) };
   if (work.kind === 'texts') return { kind: 'verdicts', verdicts: testTexts(expression, work.texts, isWanted) };
-  const everywhere = new RegExp(source, `${flags}g`);
-  return { kind: 'marks', marks: work.texts.map((text, index) => marksIn(everywhere, text, index, isWanted)) };
+  const globalRegex = new RegExp(source, `${flags}g`);
+  return { kind: 'marks', marks: work.texts.map((text, index) => findMatchRanges(globalRegex, text, index, isWanted)) };
 }
 
-function testSlots(expression: RegExp, work: Work & { kind: 'slots' }, isWanted: () => boolean): number {
+function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isWanted: () => boolean): number {
   desk = work.desk ?? desk;
   for (const chunk of work.chunks) chunks.push(Buffer.from(chunk));
   if (desk === null) return 0;
@@ -56,8 +56,8 @@ function testSlots(expression: RegExp, work: Work & { kind: 'slots' }, isWanted:
   let done = 0;
   while (done < work.count && isWanted()) {
     const text = textOf(lines, slots[done] ?? 0);
-    Atomics.store(control, controls.line, done + 1);
-    verdicts[done] = text === null ? verdict.none : verdictOn(expression, text);
+    Atomics.store(control, controlIndex.line, done + 1);
+    verdicts[done] = text === null ? matchResult.none : matchLine(expression, text);
     done++;
     if (done % 8 === 0 && performance.now() > until) break;
   }
@@ -65,36 +65,36 @@ function testSlots(expression: RegExp, work: Work & { kind: 'slots' }, isWanted:
 }
 
 /** Copies a line's text, or returns null if it moved during the copy. The main thread checks whether the slot was reused. */
-function textOf(lines: Desk['lines'], slot: number): string | null {
+function textOf(lines: SearchWorkspace['lines'], slot: number): string | null {
   const index = Atomics.load(lines.chunk, slot);
   const offset = Atomics.load(lines.offset, slot);
   if (offset < 0) return null; // the text is being moved
   const text = chunks[index]?.toString('utf8', offset, offset + Atomics.load(lines.length, slot));
-  const stays = Atomics.load(lines.chunk, slot) === index && Atomics.load(lines.offset, slot) === offset;
-  return text !== undefined && stays ? text : null;
+  const isUnmoved = Atomics.load(lines.chunk, slot) === index && Atomics.load(lines.offset, slot) === offset;
+  return text !== undefined && isUnmoved ? text : null;
 }
 
 function testTexts(expression: RegExp, texts: readonly string[], isWanted: () => boolean): Uint8Array {
   const verdicts = new Uint8Array(texts.length);
   for (const [index, text] of texts.entries()) {
     if (!isWanted()) break;
-    Atomics.store(control, controls.line, index + 1);
-    verdicts[index] = verdictOn(expression, text);
+    Atomics.store(control, controlIndex.line, index + 1);
+    verdicts[index] = matchLine(expression, text);
   }
   return verdicts;
 }
 
-function verdictOn(expression: RegExp, text: string): number {
-  return expression.test(stripped(text)) ? verdict.hit : verdict.miss;
+function matchLine(expression: RegExp, text: string): number {
+  return expression.test(stripEscapeSequences(text)) ? matchResult.hit : matchResult.miss;
 }
 
-function marksIn(everywhere: RegExp, text: string, index: number, isWanted: () => boolean): Marks {
+function findMatchRanges(globalRegex: RegExp, text: string, index: number, isWanted: () => boolean): MatchRanges {
   const marks: [number, number][] = [];
   if (!isWanted()) return marks;
-  Atomics.store(control, controls.line, index + 1);
-  for (const match of text.matchAll(everywhere)) {
+  Atomics.store(control, controlIndex.line, index + 1);
+  for (const match of text.matchAll(globalRegex)) {
     if (match[0] !== '') marks.push([match.index, match.index + match[0].length]);
-    if (marks.length === mostMarks) break;
+    if (marks.length === maxHighlights) break;
   }
   return marks;
 }

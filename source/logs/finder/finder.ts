@@ -1,19 +1,25 @@
-import type { Finder, LogBuffer, Search, SharedLines } from '../types.ts';
-import { type Desk, type Expression, type Failure, troubles, type Work } from './finder-jobs.ts';
-import { createMarkCache } from './finder-marks.ts';
-import { parsePattern } from './finder-pattern.ts';
+import type { LogBuffer, LogFinder, LogSearchState, SharedLines } from '../types.ts';
+import {
+  type RegexSpec,
+  type SearchFailure,
+  type SearchWork,
+  type SearchWorkspace,
+  searchFailureMessages,
+} from './finder-jobs.ts';
+import { createMatchRangeCache } from './finder-marks.ts';
+import { parseSearchPattern } from './finder-pattern.ts';
 import { createSlotQueue } from './finder-queue.ts';
-import { createThread } from './finder-thread.ts';
-import { createVerdicts } from './finder-verdicts.ts';
+import { createSearchThread } from './finder-thread.ts';
+import { createSlotMatchResults } from './finder-verdicts.ts';
 
 /** Maximum lines per job. The worker may return early with only some of them tested. */
-const sliceLines = 32_768;
+const maxLinesPerJob = 32_768;
 /** Interval between progress notifications. A faster search notifies once, with its frame's highlights included. */
 const progressMs = 100;
 
-type Running = {
+type ActiveSearch = {
   readonly pattern: string;
-  readonly expression: Expression | null;
+  readonly expression: RegexSpec | null;
   readonly trouble: string | null;
   caughtUp: boolean;
 };
@@ -22,28 +28,28 @@ type Running = {
  * Searches a log buffer in a worker thread that is started by the first search. One job runs at a time, and a new
  * search cancels the previous one. The worker never keeps the process alive.
  */
-export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt' | 'version'>): Finder {
+export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt' | 'version'>): LogFinder {
   const { shared } = buffer;
-  const thread = createThread({ keepsAlive: false });
+  const thread = createSearchThread({ keepsAlive: false });
   const queue = createSlotQueue();
-  const marks = createMarkCache();
-  const verdicts = createVerdicts(shared.seq, sliceLines);
+  const marks = createMatchRangeCache();
+  const verdicts = createSlotMatchResults(shared.seq, maxLinesPerJob);
   const listeners = new Set<() => void>();
   /** Scratch arrays: all slots in sort order, and the slots of the current job. */
   const all = new Int32Array(shared.seq.length);
-  const taken = new Int32Array(sliceLines);
+  const taken = new Int32Array(maxLinesPerJob);
   /** The current worker's workspace; null if not sent yet. Never reused, because an abandoned worker may still write to it. */
-  let desk: Desk | null = null;
+  let desk: SearchWorkspace | null = null;
   /** Number of chunks already sent to the worker. */
-  let toldChunks = 0;
-  let running: Running | null = null;
-  let atWork = false;
+  let sentChunkCount = 0;
+  let running: ActiveSearch | null = null;
+  let isWorking = false;
   /** The cached `state`, valid until the search or the buffer changes. */
-  let told: { readonly state: Search; readonly version: number } | null = null;
-  let noticedAt = 0;
+  let cachedState: { readonly state: LogSearchState; readonly version: number } | null = null;
+  let notifiedAt = 0;
 
-  function notice(): void {
-    noticedAt = performance.now();
+  function notifyListeners(): void {
+    notifiedAt = performance.now();
     for (const listener of [...listeners]) listener();
   }
 
@@ -56,8 +62,8 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
 
   /** Runs the queued jobs. Starts in a microtask, so that all highlight requests of one frame go into one job. */
   async function work(): Promise<void> {
-    if (atWork) return;
-    atWork = true;
+    if (isWorking) return;
+    isWorking = true;
     await Promise.resolve();
     for (;;) {
       if (running === null || running.expression === null || running.trouble !== null) break;
@@ -68,19 +74,19 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
         const slots = queue.take(taken, verdicts.isWanted);
         if (slots.length === 0) {
           running.caughtUp = true;
-          told = null;
+          cachedState = null;
           break;
         }
         await testSlots(running, running.expression, slots);
       }
-      told = null;
-      if (performance.now() - noticedAt >= progressMs) notice();
+      cachedState = null;
+      if (performance.now() - notifiedAt >= progressMs) notifyListeners();
     }
-    atWork = false;
-    notice();
+    isWorking = false;
+    notifyListeners();
   }
 
-  async function markTexts(search: Running, expression: Expression, texts: readonly string[]): Promise<void> {
+  async function markTexts(search: ActiveSearch, expression: RegexSpec, texts: readonly string[]): Promise<void> {
     const answer = await thread.ask(expression, (fresh) => {
       if (fresh) desk = null;
       return { kind: 'marks', texts };
@@ -90,7 +96,7 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
     if (answer.kind === 'failed') fail(search, answer.failure);
   }
 
-  async function testSlots(search: Running, expression: Expression, slots: Int32Array): Promise<void> {
+  async function testSlots(search: ActiveSearch, expression: RegexSpec, slots: Int32Array): Promise<void> {
     verdicts.sent(slots);
     const answer = await thread.ask(expression, (fresh) => slotsWork(slots, fresh));
     if (search !== running) return;
@@ -98,24 +104,24 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
     if (answer.kind === 'failed') fail(search, answer.failure);
   }
 
-  function slotsWork(slots: Int32Array, fresh: boolean): Work {
+  function slotsWork(slots: Int32Array, fresh: boolean): SearchWork {
     const given = fresh ? null : desk;
-    if (given === null) toldChunks = 0;
-    desk = given ?? createDesk(shared);
+    if (given === null) sentChunkCount = 0;
+    desk = given ?? createWorkspace(shared);
     desk.slots.set(slots);
-    const chunks = shared.chunks.slice(toldChunks);
-    toldChunks += chunks.length;
+    const chunks = shared.chunks.slice(sentChunkCount);
+    sentChunkCount += chunks.length;
     return { kind: 'slots', count: slots.length, desk: given === null ? desk : null, chunks };
   }
 
-  function fail(search: Running, failure: Failure): void {
-    begin({ ...search, trouble: troubles[failure] });
+  function fail(search: ActiveSearch, failure: SearchFailure): void {
+    begin({ ...search, trouble: searchFailureMessages[failure] });
   }
 
   /** Switches to `search` and discards the results and queues of the previous search. */
-  function begin(search: Running | null): void {
+  function begin(search: ActiveSearch | null): void {
     running = search;
-    told = null;
+    cachedState = null;
     verdicts.clear();
     queue.clear();
     marks.clear();
@@ -129,7 +135,7 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
       thread.supersede();
       if (wanted === null) begin(null);
       else {
-        const parsed = parsePattern(wanted);
+        const parsed = parseSearchPattern(wanted);
         const isExpression = 'source' in parsed;
         begin({
           pattern: wanted,
@@ -139,18 +145,18 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
         });
         if (isExpression) queueAll();
       }
-      noticedAt = performance.now();
+      notifiedAt = performance.now();
       void work();
     },
     get state() {
       if (running === null) return null;
-      if (told?.version === buffer.version) return told.state;
+      if (cachedState?.version === buffer.version) return cachedState.state;
       const { pattern, trouble, caughtUp } = running;
-      told = {
+      cachedState = {
         state: { pattern, ...verdicts.count(), total: buffer.size, caughtUp, trouble },
         version: buffer.version,
       };
-      return told.state;
+      return cachedState.state;
     },
     matches: verdicts.isHit,
     test(slots) {
@@ -178,8 +184,8 @@ export function createFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slotAt
   };
 }
 
-function createDesk({ chunk, offset, length, seq }: SharedLines): Desk {
-  const slots = new Int32Array(new SharedArrayBuffer(sliceLines * 4));
-  const verdicts = new Uint8Array(new SharedArrayBuffer(sliceLines));
+function createWorkspace({ chunk, offset, length, seq }: SharedLines): SearchWorkspace {
+  const slots = new Int32Array(new SharedArrayBuffer(maxLinesPerJob * 4));
+  const verdicts = new Uint8Array(new SharedArrayBuffer(maxLinesPerJob));
   return { lines: { chunk, offset, length, seq }, slots, verdicts };
 }

@@ -1,23 +1,23 @@
-import type { Moment } from '../types.ts';
+import type { LogTimestamp } from '../types.ts';
 
 /** Tracks how much of a container's log has been delivered, so that resuming neither duplicates nor misses lines. */
-export type Bookmark = {
+export type LogBookmark = {
   /** The timestamp to resume from. null: repeat the range of the first read. */
-  readonly since: Moment | null;
+  readonly since: LogTimestamp | null;
   /** True if no line has been delivered yet. */
   readonly isFresh: boolean;
   /** The newest timestamp delivered. */
-  readonly newest: Moment | null;
+  readonly newest: LogTimestamp | null;
   /** Call before reading the log again from `since`. */
   rewind(): void;
   /** Returns whether the line is new, and if so records it as delivered. */
-  take(at: Moment): boolean;
+  take(at: LogTimestamp): boolean;
 };
 
 /** Minimum overlap when resuming, because the engine timestamps stdout and stderr lines before it interleaves them. */
 const overlapMs = 1000;
 
-type Mark = { readonly at: Moment; count: number };
+type Mark = { readonly at: LogTimestamp; count: number };
 
 /**
  * The engine returns the lines at or after a given timestamp, always in the same order. The bookmark therefore counts
@@ -27,13 +27,13 @@ type Mark = { readonly at: Moment; count: number };
  * at least `overlapMs` older than the last. Until there are two marks the whole log is read again, except with `tail`,
  * where that would return too much and reading resumes from the first mark.
  */
-export function bookmark(tail = Number.POSITIVE_INFINITY): Bookmark {
-  let newest: Moment | null = null;
+export function createLogBookmark(tail = Number.POSITIVE_INFINITY): LogBookmark {
+  let newest: LogTimestamp | null = null;
   let [earlier, later]: [Mark | null, Mark | null] = [null, null];
   /** Number of lines delivered while there is at most one mark. */
   let total = 0;
   let toSkip = 0;
-  let skipUntil: Moment | null = null;
+  let skipUntil: LogTimestamp | null = null;
 
   const mark = (): Mark | null => earlier ?? (tail === Number.POSITIVE_INFINITY ? null : later);
 
@@ -77,6 +77,6 @@ export function bookmark(tail = Number.POSITIVE_INFINITY): Bookmark {
   };
 }
 
-export function isBefore(a: Moment, b: Moment): boolean {
+export function isBefore(a: LogTimestamp, b: LogTimestamp): boolean {
   return a.ms === b.ms ? a.ns < b.ns : a.ms < b.ms;
 }

@@ -1,18 +1,18 @@
-export type Flow = { pause(): void; resume(): void };
+export type PausableStream = { pause(): void; resume(): void };
 
 /**
  * Keeps the keyboard responsive during a log flood. All streams share a byte budget per event loop iteration. Once it
  * is spent, streams are paused and then resumed one per iteration.
  */
-export type Turns = { taken(flow: Flow, bytes: number): void };
+export type ReadThrottle = { taken(flow: PausableStream, bytes: number): void };
 
-export function readingTurns(bytesATurn = 64 * 1024): Turns {
-  const waiting: Flow[] = [];
-  let left = bytesATurn;
+export function createReadThrottle(bytesPerTurn = 64 * 1024): ReadThrottle {
+  const waiting: PausableStream[] = [];
+  let remainingBytes = bytesPerTurn;
   let scheduled = false;
 
   function turn(): void {
-    left = bytesATurn;
+    remainingBytes = bytesPerTurn;
     waiting.shift()?.resume();
     scheduled = waiting.length > 0;
     if (scheduled) setImmediate(turn);
@@ -20,8 +20,8 @@ export function readingTurns(bytesATurn = 64 * 1024): Turns {
 
   return {
     taken(flow, bytes) {
-      left -= bytes;
-      if (left > 0) return;
+      remainingBytes -= bytes;
+      if (remainingBytes > 0) return;
       flow.pause();
       waiting.push(flow);
       if (scheduled) return;

@@ -1,19 +1,19 @@
 import type { Readable } from 'node:stream';
 import { StackError } from '../../base/errors.ts';
 import type { Engine, LogRange, LogStream } from '../../engine/types.ts';
-import { assembler } from '../assemble.ts';
-import type { Moment, Sink } from '../types.ts';
-import { bookmark, isBefore } from './follow-bookmark.ts';
-import { repeatsOf } from './follow-repeats.ts';
-import type { Flow, Turns } from './follow-turns.ts';
+import { createLineAssembler } from '../assemble.ts';
+import type { LogSink, LogTimestamp } from '../types.ts';
+import { createLogBookmark, isBefore } from './follow-bookmark.ts';
+import { createDuplicateLineDetector } from './follow-repeats.ts';
+import type { PausableStream, ReadThrottle } from './follow-turns.ts';
 
 /** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
-export type Tracker = (text: Uint8Array, at: Moment) => Moment;
+export type EntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;
 
 /** The range of lines requested by the first read. */
-export type First = { readonly tail?: number; readonly since?: Moment; readonly until?: Moment };
+export type InitialLogRange = { readonly tail?: number; readonly since?: LogTimestamp; readonly until?: LogTimestamp };
 
-export type Follower = {
+export type LogFollower = {
   /**
    * Resumes reading the log, either once or until the container exits. Resolves when the stream ends or the signal
    * aborts. Throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next
@@ -23,7 +23,7 @@ export type Follower = {
   /** Pauses (true) or resumes (false) the delivery of lines. */
   hold(on: boolean): void;
   /** The newest timestamp delivered. */
-  readonly newest: Moment | null;
+  readonly newest: LogTimestamp | null;
 };
 
 type Options = {
@@ -31,33 +31,33 @@ type Options = {
   readonly id: string;
   /** The index of the log source. */
   readonly source: number;
-  readonly first: First;
-  readonly sink: Sink;
-  readonly tracker: () => Tracker;
-  readonly turns: Turns;
+  readonly first: InitialLogRange;
+  readonly sink: LogSink;
+  readonly tracker: () => EntryTracker;
+  readonly turns: ReadThrottle;
   readonly now: () => number;
 };
 
 /** Delivers each log line of a container exactly once, however often the stream ends or breaks. */
-export function followContainer({ id, source, first, sink, tracker, turns, now }: Options): Follower {
-  const place = bookmark(first.tail);
+export function followContainer({ id, source, first, sink, tracker, turns, now }: Options): LogFollower {
+  const position = createLogBookmark(first.tail);
   /** The first line delivered, which marks the start of the tail. */
-  let head: { readonly at: Moment; readonly text: Buffer } | null = null;
-  let held = false;
-  let flow: Flow | null = null;
+  let head: { readonly at: LogTimestamp; readonly text: Buffer } | null = null;
+  let isPaused = false;
+  let flow: PausableStream | null = null;
   const entryOf = { out: tracker(), err: tracker() };
 
   function range(follow: boolean): LogRange {
-    const since = place.since ?? first.since;
+    const since = position.since ?? first.since;
     return {
       follow,
-      ...(since === undefined ? {} : { since: engineTime(since) }),
-      ...(first.until === undefined ? {} : { until: engineTime(first.until) }),
-      ...(place.isFresh && first.tail !== undefined ? { tail: first.tail } : {}),
+      ...(since === undefined ? {} : { since: formatEngineTime(since) }),
+      ...(first.until === undefined ? {} : { until: formatEngineTime(first.until) }),
+      ...(position.isFresh && first.tail !== undefined ? { tail: first.tail } : {}),
     };
   }
 
-  async function attach(engine: Engine, { follow, signal }: Parameters<Follower['attach']>[1]): Promise<void> {
+  async function attach(engine: Engine, { follow, signal }: Parameters<LogFollower['attach']>[1]): Promise<void> {
     if (signal.aborted) return;
     let opened: LogStream;
     try {
@@ -71,11 +71,11 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
       opened.stream.on('error', () => {}).destroy();
       return;
     }
-    place.rewind();
+    position.rewind();
     // Podman 4.3 and 5.4 timestamp in whole seconds, so resuming at a tail's first line also returns earlier lines.
     let sought = opened.stampsParts && first.tail !== undefined ? head : null;
-    const isRepeated = { out: repeatsOf(), err: repeatsOf() };
-    const lines = assembler({
+    const isRepeated = { out: createDuplicateLineDetector(), err: createDuplicateLineDetector() };
+    const lines = createLineAssembler({
       ...opened,
       now,
       written(kind, at, text, cut) {
@@ -86,14 +86,14 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
         if (sought !== null && !isBefore(sought.at, at) && !sought.text.equals(text)) return;
         sought = null;
         head ??= { at, text: Buffer.from(text) };
-        if (place.take(at)) sink({ source, kind, at, entry: entryOf[kind](text, at), text, cut });
+        if (position.take(at)) sink({ source, kind, at, entry: entryOf[kind](text, at), text, cut });
       },
     });
     const { stream } = opened;
-    const gate: Flow = {
+    const gate: PausableStream = {
       pause: () => stream.pause(),
       resume: () => {
-        if (!held) stream.resume();
+        if (!isPaused) stream.resume();
       },
     };
     flow = gate;
@@ -103,7 +103,7 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
         (chunk) => {
           lines.push(chunk);
           turns.taken(gate, chunk.length);
-          if (held) gate.pause();
+          if (isPaused) gate.pause();
         },
         signal,
       );
@@ -117,18 +117,18 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
   return {
     attach,
     hold(on) {
-      held = on;
+      isPaused = on;
       if (on) flow?.pause();
       else flow?.resume();
     },
     get newest() {
-      return place.newest;
+      return position.newest;
     },
   };
 }
 
 /** Formats a timestamp as `seconds.nanoseconds`, the form that Docker and Podman accept. */
-function engineTime({ ms, ns }: Moment): string {
+function formatEngineTime({ ms, ns }: LogTimestamp): string {
   const seconds = Math.floor(ms / 1000);
   return `${seconds}.${String((ms - seconds * 1000) * 1e6 + ns).padStart(9, '0')}`;
 }

@@ -1,44 +1,44 @@
 import type { EngineEvent } from '../../engine/types.ts';
-import type { Line, Moment, Sink } from '../types.ts';
+import type { LogLine, LogSink, LogTimestamp } from '../types.ts';
 import { isBefore } from './follow-bookmark.ts';
 
 /** Inserts paws-top's own notes into a container's log, e.g. that the container exited or restarted. */
-export type Notes = {
+export type ContainerNotes = {
   /** The sink that the container's lines must pass through. */
-  readonly sink: Sink;
-  tell(text: string, at: Moment): void;
+  readonly sink: LogSink;
+  tell(text: string, at: LogTimestamp): void;
   /**
    * Notes a restart at `at`. The first log lines may predate the start event, so the note is held back and inserted
    * before the first line that is newer than the exit. The wait is short, because the container may log nothing.
    */
-  began(text: string, at: Moment): void;
-  ended(text: string, at: Moment): void;
+  began(text: string, at: LogTimestamp): void;
+  ended(text: string, at: LogTimestamp): void;
   /** Sets whether the container is followed. Notes made while it is not are queued until it is followed again. */
   follow(on: boolean): void;
 };
 
 /** How long to wait for the first line: a busy engine can deliver output this late. */
-const firstLineMs = 2_000;
-const mostKept = 100;
+const firstLineTimeoutMs = 2_000;
+const maxQueuedNotes = 100;
 
 type Options = {
   readonly source: number;
-  readonly sink: Sink;
+  readonly sink: LogSink;
   readonly after: (ms: number, callback: () => void) => () => void;
 };
 
-export function notesOf({ source, sink, after }: Options): Notes {
+export function createContainerNotes({ source, sink, after }: Options): ContainerNotes {
   let followed = false;
-  let missed: { text: string; at: Moment }[] = [];
-  let end: Moment | null = null;
-  let start: { readonly text: string; readonly at: Moment; readonly cancel: () => void } | null = null;
+  let missed: { text: string; at: LogTimestamp }[] = [];
+  let end: LogTimestamp | null = null;
+  let start: { readonly text: string; readonly at: LogTimestamp; readonly cancel: () => void } | null = null;
 
-  function tell(text: string, at: Moment): void {
+  function tell(text: string, at: LogTimestamp): void {
     if (followed) sink({ source, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
-    else missed = [...missed.slice(1 - mostKept), { text, at }];
+    else missed = [...missed.slice(1 - maxQueuedNotes), { text, at }];
   }
 
-  function release(before: Moment | null): void {
+  function release(before: LogTimestamp | null): void {
     if (start === null) return;
     const { text, at, cancel } = start;
     start = null;
@@ -48,13 +48,13 @@ export function notesOf({ source, sink, after }: Options): Notes {
 
   return {
     tell,
-    sink(line: Line) {
+    sink(line: LogLine) {
       if (start !== null && (end === null || isBefore(end, line.at))) release(line.at);
       sink(line);
     },
     began(text, at) {
       release(null);
-      start = { text, at, cancel: after(firstLineMs, () => release(null)) };
+      start = { text, at, cancel: after(firstLineTimeoutMs, () => release(null)) };
     },
     ended(text, at) {
       release(null);
@@ -72,18 +72,18 @@ export function notesOf({ source, sink, after }: Options): Notes {
 }
 
 /** Converts an engine event time, keeping the fraction of a millisecond as far as floating point allows. */
-export function momentOf(epochMs: number): Moment {
+export function toLogTimestamp(epochMs: number): LogTimestamp {
   const ms = Math.floor(epochMs);
   return { ms, ns: Math.round((epochMs - ms) * 1e6) % 1_000_000 };
 }
 
 /** Describes an exit, e.g. `killed` or `exited (3)`. `before` holds the container's events and signals since it started. */
-export function endOf(event: EngineEvent, before: ReadonlySet<string>): string {
+export function describeContainerExit(event: EngineEvent, before: ReadonlySet<string>): string {
   if (before.has('oom')) return 'killed: out of memory';
   if (before.has('SIGKILL')) return 'killed';
-  return exited(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the second name
+  return formatExited(event.attributes.exitCode ?? event.attributes.containerExitCode); // Podman uses the second name
 }
 
-export function exited(code: string | number | null | undefined): string {
+export function formatExited(code: string | number | null | undefined): string {
   return code === undefined || code === null || code === '' ? 'exited' : `exited (${code})`;
 }

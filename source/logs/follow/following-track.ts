@@ -1,15 +1,15 @@
 import { toProblem } from '../../base/errors.ts';
 import { isNotFound } from '../../engine/request.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
-import type { Sink, Source, SourceState } from '../types.ts';
-import { type First, type Follower, followContainer, type Tracker } from './follow.ts';
-import type { Turns } from './follow-turns.ts';
-import { endOf, exited, momentOf, notesOf } from './following-notes.ts';
+import type { LogSink, LogSource, LogSourceState } from '../types.ts';
+import { type EntryTracker, followContainer, type InitialLogRange, type LogFollower } from './follow.ts';
+import type { ReadThrottle } from './follow-turns.ts';
+import { createContainerNotes, describeContainerExit, formatExited, toLogTimestamp } from './following-notes.ts';
 
 /** Follows one log source while its container stops, restarts or is recreated under the same name. */
-export type Track = {
-  readonly source: Source;
-  readonly state: SourceState['state'];
+export type LogSourceTrack = {
+  readonly source: LogSource;
+  readonly state: LogSourceState['state'];
   /** Why the log cannot be read although the engine is reachable; null if it can be read. */
   readonly trouble: string | null;
   /** True while the engine rejects requests for this log, so that no more lines are to be expected. */
@@ -26,54 +26,58 @@ export type Track = {
   hold(on: boolean): void;
 };
 
-export type TrackOptions = {
+export type LogSourceTrackOptions = {
   readonly follow: boolean;
-  readonly first: () => First;
+  readonly first: () => InitialLogRange;
   /** Returns the source's name, which changes when its service is scaled up. */
   readonly name: () => string;
-  readonly sink: Sink;
-  readonly tracker: () => Tracker;
-  readonly turns: Turns;
+  readonly sink: LogSink;
+  readonly tracker: () => EntryTracker;
+  readonly turns: ReadThrottle;
   readonly now: () => number;
   readonly after: (ms: number, callback: () => void) => () => void;
   readonly changed: () => void;
 };
 
 /** Initial retry delay for a log that ends immediately or cannot be read. It doubles with each attempt. */
-const shortestWaitMs = 50;
-const longestWaitMs = 5_000;
+const minRetryDelayMs = 50;
+const maxRetryDelayMs = 5_000;
 /** The existing log counts as fully read once no line has arrived for this long. */
 const quietMs = 100;
 /** How long to wait for a replaced container's log stream to end before aborting it. */
-const oldLogMs = 2_000;
+const oldLogTimeoutMs = 2_000;
 
-export function createTrack(source: Source, details: ContainerDetails, options: TrackOptions): Track {
+export function createLogSourceTrack(
+  source: LogSource,
+  details: ContainerDetails,
+  options: LogSourceTrackOptions,
+): LogSourceTrack {
   const { follow, first, tracker, turns, now, after, changed } = options;
-  const notes = notesOf({ source: source.index, sink: options.sink, after });
+  const notes = createContainerNotes({ source: source.index, sink: options.sink, after });
   /** SIGKILL and OOM events since the container started. */
-  const told = new Set<string>();
+  const killEvents = new Set<string>();
   let { id } = details.container;
   let running = isRunning(details);
   /** Last start time in epoch ms, or the finish time if only that is known. 0: never started. */
   let startedAt = details.container.startedAt ?? details.container.finishedAt ?? 0;
-  let state: Track['state'] = 'waiting';
-  let trouble: string | null = null;
+  let state: LogSourceTrack['state'] = 'waiting';
+  let readError: string | null = null;
   let refused = false;
-  let follower: Follower | null = null;
+  let follower: LogFollower | null = null;
   /** The ID of a container that started while being followed. All its output is new, so it is read from the beginning. */
   let fresh: string | null = null;
   let attached: AbortController | null = null;
-  let held = false;
-  let pumps = false;
+  let isPaused = false;
+  let isPumping = false;
   let stopOld = () => {};
   /** Incremented on every container update, so that the result of an earlier inspect call can be discarded as stale. */
   let version = 0;
   let woken = Promise.withResolvers<void>();
 
-  function set(next: Track['state'], problem: string | null = null): void {
-    if (state === next && trouble === problem) return;
+  function set(next: LogSourceTrack['state'], problem: string | null = null): void {
+    if (state === next && readError === problem) return;
     state = next;
-    trouble = problem;
+    readError = problem;
     changed();
   }
 
@@ -89,7 +93,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     follower = null;
     const old = attached;
     stopOld();
-    if (old !== null) stopOld = after(oldLogMs, () => old.abort());
+    if (old !== null) stopOld = after(oldLogTimeoutMs, () => old.abort());
   }
 
   function found({ container, ...rest }: ContainerDetails): void {
@@ -98,33 +102,33 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     if (isNew) replace(container.id);
     if (running && (isNew || (container.startedAt ?? 0) > startedAt)) {
       const since = container.startedAt ?? now();
-      if (isNew || startedAt > 0) notes.tell(isNew ? 'recreated' : 'restarted', momentOf(since));
+      if (isNew || startedAt > 0) notes.tell(isNew ? 'recreated' : 'restarted', toLogTimestamp(since));
       startedAt = since;
-      told.clear();
+      killEvents.clear();
     } else if (before && !running && !isNew) {
-      notes.ended(exited(container.exitCode), momentOf(container.finishedAt ?? now()));
+      notes.ended(formatExited(container.exitCode), toLogTimestamp(container.finishedAt ?? now()));
     }
     wake();
   }
 
   function happened(event: EngineEvent): void {
-    const at = momentOf(event.at);
+    const at = toLogTimestamp(event.at);
     const { action, containerId } = event;
     if (action === 'start') {
       const isNew = containerId !== id;
-      if (isNew && pumps) fresh = containerId;
+      if (isNew && isPumping) fresh = containerId;
       if (isNew) replace(containerId);
       if (isNew || startedAt > 0) notes.began(isNew ? 'recreated' : 'restarted', at);
       startedAt = event.at;
-      told.clear();
+      killEvents.clear();
       running = true;
     } else if (containerId !== id) return;
     else if (action === 'die') {
-      notes.ended(endOf(event, told), at);
+      notes.ended(describeContainerExit(event, killEvents), at);
       running = false;
     } else if (action === 'destroy') running = false;
-    else if (action === 'kill' && /^(9|SIGKILL)$/.test(event.attributes.signal ?? '')) told.add('SIGKILL');
-    else if (action === 'oom') told.add('oom');
+    else if (action === 'kill' && /^(9|SIGKILL)$/.test(event.attributes.signal ?? '')) killEvents.add('SIGKILL');
+    else if (action === 'oom') killEvents.add('oom');
     else if (action === 'pause' || action === 'unpause') notes.tell(`${action}d`, at);
     wake();
   }
@@ -142,42 +146,42 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
   }
 
   /** Sets the state to 'following' once the existing log has been read. Returns a function that cancels the check. */
-  function watchReading(current: Follower): () => void {
+  function watchReading(current: LogFollower): () => void {
     const began = now();
-    let seen = current.newest;
-    let cancel = after(quietMs, look);
-    function look(): void {
+    let lastNewest = current.newest;
+    let cancel = after(quietMs, checkProgress);
+    function checkProgress(): void {
       const { newest } = current;
       // A paused stream delivers no lines either, but that does not mean it has been read.
-      if (held || (newest !== seen && newest !== null && newest.ms < began)) {
-        seen = newest;
-        cancel = after(quietMs, look);
+      if (isPaused || (newest !== lastNewest && newest !== null && newest.ms < began)) {
+        lastNewest = newest;
+        cancel = after(quietMs, checkProgress);
       } else set('following');
     }
     return () => cancel();
   }
 
-  async function read(engine: Engine, current: Follower, live: boolean, signal: AbortSignal): Promise<void> {
+  async function read(engine: Engine, current: LogFollower, live: boolean, signal: AbortSignal): Promise<void> {
     attached = new AbortController();
-    const leave = live ? watchReading(current) : () => {};
+    const stopWatching = live ? watchReading(current) : () => {};
     try {
       await current.attach(engine, { follow: live, signal: AbortSignal.any([signal, attached.signal]) });
     } finally {
-      leave();
+      stopWatching();
     }
   }
 
   /** Checks whether the container still runs, after its log has ended without an exit event. */
-  async function lookAgain(engine: Engine): Promise<void> {
-    const asked = version;
+  async function refreshRunningState(engine: Engine): Promise<void> {
+    const versionAtRequest = version;
     const details = await engine.inspect(id);
-    if (version === asked) running = details !== null && isRunning(details);
+    if (version === versionAtRequest) running = details !== null && isRunning(details);
   }
 
   async function pump(engine: Engine, signal: AbortSignal): Promise<void> {
-    pumps = true;
+    isPumping = true;
     notes.follow(true);
-    let waitMs = shortestWaitMs;
+    let waitMs = minRetryDelayMs;
     while (!signal.aborted) {
       follower ??= followContainer({
         id,
@@ -188,19 +192,19 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
         turns,
         now,
       });
-      follower.hold(held);
+      follower.hold(isPaused);
       const current = follower;
       const live = follow && running;
       const began = now();
       // Keep reporting the previous error during a retry, so that the state does not flap.
-      set(trouble === null ? 'reading' : 'lost', trouble);
+      set(readError === null ? 'reading' : 'lost', readError);
       try {
         await read(engine, current, live, signal);
         refused = false;
         if (signal.aborted) break;
-        if (live && follower === current) await lookAgain(engine);
-        if (now() - began > 1000) waitMs = shortestWaitMs;
-        else if (live && running) waitMs = await later(waitMs, signal);
+        if (live && follower === current) await refreshRunningState(engine);
+        if (now() - began > 1000) waitMs = minRetryDelayMs;
+        else if (live && running) waitMs = await backOff(waitMs, signal);
         if (live || follower !== current) continue; // after an exit, read once more to get the last lines
         set('waiting');
       } catch (error) {
@@ -211,7 +215,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
           refused = kind === 'rejected';
           set('lost', `the log of ${options.name()} can't be read: ${message}`);
           if (!follow && refused) break;
-          waitMs = await later(waitMs, signal);
+          waitMs = await backOff(waitMs, signal);
           continue;
         }
         running = false;
@@ -220,14 +224,14 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
       while (!running && !signal.aborted) await wait(signal);
     }
     stopOld();
-    pumps = false;
+    isPumping = false;
     notes.follow(false);
     if (state !== 'lost') set('waiting');
   }
 
-  async function later(waitMs: number, signal: AbortSignal): Promise<number> {
+  async function backOff(waitMs: number, signal: AbortSignal): Promise<number> {
     await wait(signal, waitMs);
-    return Math.min(2 * waitMs, longestWaitMs);
+    return Math.min(2 * waitMs, maxRetryDelayMs);
   }
 
   return {
@@ -236,7 +240,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
       return state;
     },
     get trouble() {
-      return trouble;
+      return readError;
     },
     get refused() {
       return refused;
@@ -249,7 +253,7 @@ export function createTrack(source: Source, details: ContainerDetails, options: 
     pump,
     lose: () => set('lost'),
     hold(on) {
-      held = on;
+      isPaused = on;
       follower?.hold(on);
     },
   };

@@ -3,26 +3,26 @@ import { finalName } from '../../base/replicas.ts';
 import { serviceAt } from '../../base/topology.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import { chooseStack } from '../../systems/find/choose.ts';
-import { entryTracker } from '../entries.ts';
+import { createEntryTracker } from '../entries.ts';
 import { isSelected, nameReplicas, sourceName } from '../source-names.ts';
-import type { Following, Moment, Sink, Source, SourceState } from '../types.ts';
-import type { First } from './follow.ts';
-import { readingTurns } from './follow-turns.ts';
-import { createTrack, type Track } from './following-track.ts';
+import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
+import type { InitialLogRange } from './follow.ts';
+import { createReadThrottle } from './follow-turns.ts';
+import { createLogSourceTrack, type LogSourceTrack } from './following-track.ts';
 
-export type FollowingOptions = {
+export type StackLogFollowerOptions = {
   /** Connects to the engine. Called on the first `choose`, and again whenever the connection is lost. */
   readonly connect: () => Promise<Engine>;
   /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
   readonly project: () => string | null;
-  readonly sink: Sink;
+  readonly sink: LogSink;
   /** Total number of lines retained for all sources. It limits how much history is read. */
   readonly bound: number;
   /** Lines of history to read per source. Default: derived from `bound` and the number of sources. */
   readonly tail?: number;
   /** `since` and `until` limit the time range. `since` may be a function of the container name. */
-  readonly since?: Moment | ((container: string) => Moment);
-  readonly until?: Moment;
+  readonly since?: LogTimestamp | ((container: string) => LogTimestamp);
+  readonly until?: LogTimestamp;
   /** Whether to keep streaming new lines; if false, each source is read once. Default: true. */
   readonly follow?: boolean;
   /** Returns the current time in epoch ms. */
@@ -30,8 +30,8 @@ export type FollowingOptions = {
   readonly after: (ms: number, callback: () => void) => () => void;
 };
 
-/** `Following` plus the controls that the non-interactive `logs` command needs. */
-export type Reading = Following & {
+/** `StackLogFollower` plus the controls that the non-interactive `logs` command needs. */
+export type HeadlessLogFollower = StackLogFollower & {
   /** Pauses (true) or resumes (false) a source. */
   hold(source: number, on: boolean): void;
   /** Whether the engine rejects requests for this source's log. */
@@ -42,38 +42,39 @@ export type Reading = Following & {
 
 const retryMs = [250, 500, 1_000, 2_000];
 const heartbeatMs = 5_000;
-const leastTail = 1_000;
+const minTailLines = 1_000;
 
 /** Streams the logs of a stack's containers into one sink, across container restarts and lost engine connections. */
-export function createFollowing(options: FollowingOptions): Reading {
+export function createStackLogFollower(options: StackLogFollowerOptions): HeadlessLogFollower {
   const { connect, project, sink, bound, since, until, follow = true, after } = options;
   const stopping = new AbortController();
   const listeners = new Set<() => void>();
-  const tracks = new Map<string, Track>();
+  const tracks = new Map<string, LogSourceTrack>();
   /** The current or most recent read loop of each track. */
-  const pumps = new Map<Track, { readonly leave: AbortController; ended: Promise<void> }>();
+  const pumps = new Map<LogSourceTrack, { readonly leave: AbortController; ended: Promise<void> }>();
   const known = new Map<string, ContainerDetails>();
-  const unsure = new Set<string>();
-  const turns = readingTurns();
+  const failedInspectIds = new Set<string>();
+  const turns = createReadThrottle();
   const done = Promise.withResolvers<void>();
   let session: { readonly engine: Engine; readonly signal: AbortSignal } | null = null;
-  let begun = false;
+  let hasStarted = false;
   let chosen: readonly string[] | null = null;
   /** The sources by index. A source gets a replica name when its service is scaled up, and keeps it. */
-  let named: readonly Source[] = [];
+  let named: readonly LogSource[] = [];
   let problem: string | null = null;
-  let sources: readonly SourceState[] | null = null;
+  let sources: readonly LogSourceState[] | null = null;
 
   function changed(): void {
     sources = null;
     for (const listener of [...listeners]) listener();
   }
 
-  const isChosen = ({ source }: Track): boolean => begun && isSelected(named[source.index] ?? source, chosen);
+  const isChosen = ({ source }: LogSourceTrack): boolean =>
+    hasStarted && isSelected(named[source.index] ?? source, chosen);
 
-  function first(container: string): First {
+  function first(container: string): InitialLogRange {
     const count = Math.max(1, [...tracks.values()].filter(isChosen).length);
-    const tail = options.tail ?? (since === undefined ? Math.max(leastTail, Math.ceil((2 * bound) / count)) : null);
+    const tail = options.tail ?? (since === undefined ? Math.max(minTailLines, Math.ceil((2 * bound) / count)) : null);
     return {
       ...(tail === null ? {} : { tail: options.tail ?? Math.min(tail, bound) }),
       ...(since === undefined ? {} : { since: typeof since === 'function' ? since(container) : since }),
@@ -82,7 +83,7 @@ export function createFollowing(options: FollowingOptions): Reading {
   }
 
   /** Makes each container of the stack a source. Two containers with the same name are an old one and its replacement. */
-  function takeUp(touched: ReadonlySet<string> | null): void {
+  function syncSources(touched: ReadonlySet<string> | null): void {
     const { containers } = chooseStack([...known.values()], project());
     const found = containers
       .map(({ details }) => ({ details, name: finalName(details.container.name) }))
@@ -102,20 +103,20 @@ export function createFollowing(options: FollowingOptions): Reading {
     changed();
   }
 
-  const trackOf = (name: string, id: string): Track | undefined =>
+  const trackOf = (name: string, id: string): LogSourceTrack | undefined =>
     tracks.get(name) ?? [...tracks.values()].find((track) => track.id === id);
 
   function add(name: string, details: ContainerDetails): void {
-    const source: Source = { index: tracks.size, container: name, service: serviceAt(details.container) ?? name };
+    const source: LogSource = { index: tracks.size, container: name, service: serviceAt(details.container) ?? name };
     tracks.set(
       name,
-      createTrack(source, details, {
+      createLogSourceTrack(source, details, {
         ...options,
         follow,
         first: () => first(name),
         name: () => sourceName(named[source.index] ?? source),
         sink,
-        tracker: entryTracker,
+        tracker: createEntryTracker,
         turns,
         changed,
       }),
@@ -158,7 +159,7 @@ export function createFollowing(options: FollowingOptions): Reading {
   }
 
   /** Runs until the event stream ends. Containers are listed after the stream is open, so that no change is missed. */
-  async function serve(engine: Engine, stands: () => void): Promise<void> {
+  async function serve(engine: Engine, onConnected: () => void): Promise<void> {
     const ended = new AbortController();
     const signal = AbortSignal.any([stopping.signal, ended.signal]);
     const opened = Promise.withResolvers<void>();
@@ -167,7 +168,7 @@ export function createFollowing(options: FollowingOptions): Reading {
     let listed = false;
     const stream = (async () => {
       for await (const event of engine.events(signal, opened.resolve)) {
-        if (listed) await happened(engine, event);
+        if (listed) await handleEvent(engine, event);
         else early.add(event.containerId);
       }
       throw new Error('the event stream of the engine ended');
@@ -181,8 +182,8 @@ export function createFollowing(options: FollowingOptions): Reading {
       for (const id of early) await inspect(engine, id);
       session = { engine, signal };
       problem = null;
-      stands();
-      takeUp(null);
+      onConnected();
+      syncSources(null);
       if (!follow) void readOnce(signal);
       await Promise.race([stream, heartbeat(engine, signal)]);
     } finally {
@@ -194,27 +195,27 @@ export function createFollowing(options: FollowingOptions): Reading {
   }
 
   /** Handles an engine event. A start may introduce a new container, and a rename may give one a different name. */
-  async function happened(engine: Engine, event: EngineEvent): Promise<void> {
+  async function handleEvent(engine: Engine, event: EngineEvent): Promise<void> {
     const { action, containerId } = event;
-    const comes = action === 'create' || action === 'rename' || action === 'start';
-    if (comes && (action !== 'start' || !known.has(containerId))) await inspect(engine, containerId);
+    const mayAddSource = action === 'create' || action === 'rename' || action === 'start';
+    if (mayAddSource && (action !== 'start' || !known.has(containerId))) await inspect(engine, containerId);
     const details = known.get(containerId);
     if (details === undefined) return;
     if (action === 'destroy') known.delete(containerId);
     const track = trackOf(finalName(details.container.name), containerId);
-    if (track === undefined && comes) takeUp(new Set());
+    if (track === undefined && mayAddSource) syncSources(new Set());
     else if (track !== undefined && (action === 'start' || track.id === containerId)) track.happened(event);
   }
 
   /** Refreshes a container's details. A failed inspect call is retried on the next heartbeat. */
   async function inspect(engine: Engine, id: string): Promise<void> {
-    unsure.delete(id);
+    failedInspectIds.delete(id);
     try {
       const details = await engine.inspect(id);
       if (details === null) known.delete(id);
       else known.set(id, details);
     } catch {
-      unsure.add(id);
+      failedInspectIds.add(id);
     }
   }
 
@@ -223,9 +224,9 @@ export function createFollowing(options: FollowingOptions): Reading {
       await pause(heartbeatMs);
       if (signal.aborted) return;
       await engine.ping();
-      const again = new Set(unsure);
+      const again = new Set(failedInspectIds);
       for (const id of again) await inspect(engine, id);
-      if (again.size > 0 && !signal.aborted) takeUp(again);
+      if (again.size > 0 && !signal.aborted) syncSources(again);
     }
   }
 
@@ -251,8 +252,8 @@ export function createFollowing(options: FollowingOptions): Reading {
   return {
     choose(services) {
       chosen = services;
-      if (!begun) void run();
-      begun = true;
+      if (!hasStarted) void run();
+      hasStarted = true;
       start();
       changed();
     },

@@ -1,68 +1,74 @@
 import { uptime } from 'node:os';
 import { StackError } from '../../base/errors.ts';
 import { displayName } from '../../base/replicas.ts';
-import type { System as Name } from '../../base/topology.ts';
+import type { SystemName as Name } from '../../base/topology.ts';
 import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
-import type { Snapshot, Stranded } from '../../stack/snapshot.ts';
+import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
 import type { MemberLog } from '../../systems/kit/sessions.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { containersByAddress, ownAddresses, programsBehind, wayAt } from './names.ts';
-import { createPrograms } from './programs.ts';
+import { accessForPeer, containersByAddress, ownAddresses, programsBySession } from './names.ts';
+import { createLocalProgramFinder } from './programs.ts';
 
 /** A leader change. `ways` holds the endpoints from before it, because a stopped container has no address or port. */
-export type Moved = {
+export type LeaderChange = {
   readonly system: Name;
   readonly from: string;
   readonly to: string;
   readonly ways: readonly Access[];
 };
 
-export type Ground = {
+export type ClientLookupContext = {
   readonly engine: Pick<Engine, 'peers' | 'logs'>;
   readonly snapshot: Snapshot;
   readonly details: readonly ContainerDetails[];
   readonly access: readonly Access[];
 };
 
-export type Located = {
-  readonly stranded: readonly Stranded[];
+export type LocatedClients = {
+  readonly stranded: readonly StrandedClient[];
   /** The clients that are connected to the new leader. */
-  readonly following: readonly Pick<Stranded, 'client' | 'system' | 'leader'>[];
+  readonly following: readonly Pick<StrandedClient, 'client' | 'system' | 'leader'>[];
 };
 
-const deadlineMs = 500;
+const timeoutMs = 500;
 
 /** A catch handler that returns a fallback if a member or the engine fails (StackError), and rethrows other errors. */
-export const unanswered =
-  <T>(instead: T) =>
+export const fallbackOnStackError =
+  <T>(fallback: T) =>
   (error: unknown): T => {
-    if (error instanceof StackError) return instead;
+    if (error instanceof StackError) return fallback;
     throw error;
   };
 
 /** Finds stranded clients by checking which client is connected to which member. */
-export function createHolding() {
-  const programs = createPrograms({ catchesBrief: true });
+export function createStrandedClientFinder() {
+  const programs = createLocalProgramFinder({ catchesBrief: true });
 
   /** Lists the stack's non-member containers and the local programs, each with its peer addresses. */
-  async function clientsOf({ engine, snapshot, details }: Ground, isMeant: (peer: string) => boolean) {
-    const boxes = snapshot.containers.flatMap((box) => {
-      const { id, role, network } = box;
+  async function clientsOf(
+    { engine, snapshot, details }: ClientLookupContext,
+    isRelevantPeer: (peer: string) => boolean,
+  ) {
+    const clientContainers = snapshot.containers.flatMap((clientContainer) => {
+      const { id, role, network } = clientContainer;
       const pid = details.find(({ container }) => container.id === id)?.pid ?? null;
       // Skip containers without their own network namespace: they list the sockets of all that share it.
       const isClient =
         (role === null || role === 'backend') && pid !== null && !/^(host$|container:)/.test(network ?? '');
-      return isClient ? [{ id, pid, client: displayName(box) }] : [];
+      return isClient ? [{ id, pid, client: displayName(clientContainer) }] : [];
     });
     const inside = await Promise.all(
-      boxes.map(async (box) => ({ client: box.client, peers: await engine.peers(box).catch(unanswered([])) })),
+      clientContainers.map(async (clientContainer) => ({
+        client: clientContainer.client,
+        peers: await engine.peers(clientContainer).catch(fallbackOnStackError([])),
+      })),
     );
-    const here = Map.groupBy(await programs(isMeant), ({ program }) => program.name);
+    const here = Map.groupBy(await programs(isRelevantPeer), ({ program }) => program.name);
     return [...inside, ...[...here].map(([client, of]) => ({ client, peers: of.map(({ peer }) => peer) }))];
   }
 
-  function memberOf({ system, member }: Stranded, { engine, snapshot, access }: Ground) {
+  function memberOf({ system, member }: StrandedClient, { engine, snapshot, access }: ClientLookupContext) {
     const way = access.find((one) => one.member.system === system && one.member.name === member);
     const log: MemberLog = {
       engine,
@@ -76,22 +82,22 @@ export function createHolding() {
    * Finds clients that are connected to a former leader but not to the current one, because their pool keeps stale
    * connections or they know no other address. A client that has found the new leader may still read from the old one.
    */
-  async function locate(moved: readonly Moved[], ground: Ground): Promise<Located> {
+  async function locate(moved: readonly LeaderChange[], context: ClientLookupContext): Promise<LocatedClients> {
     const own = ownAddresses();
-    const at = ({ system, ways }: Moved, peer: string): string | undefined => {
+    const memberNameAt = ({ system, ways }: LeaderChange, peer: string): string | undefined => {
       const among = (all: readonly Access[]) =>
-        wayAt(
+        accessForPeer(
           all.filter(({ member }) => member.system === system),
           peer,
           own,
         );
-      return (among(ground.access) ?? among(ways))?.member.name;
+      return (among(context.access) ?? among(ways))?.member.name;
     };
-    const clients = await clientsOf(ground, (peer) => moved.some((move) => at(move, peer) !== undefined));
+    const clients = await clientsOf(context, (peer) => moved.some((move) => memberNameAt(move, peer) !== undefined));
     const stranded = moved.flatMap((move) => {
       // Containers of one service share a name, but each is checked separately.
       const held = clients.flatMap(({ client, peers }) => {
-        const members = peers.map((peer) => at(move, peer));
+        const members = peers.map((peer) => memberNameAt(move, peer));
         return members.includes(move.to) ? [] : members.filter((name) => name === move.from).map(() => client);
       });
       return [...Map.groupBy(held.sort(), String)].map(([client, { length }]) => {
@@ -100,7 +106,7 @@ export function createHolding() {
     });
     const following = moved.flatMap((move) =>
       clients
-        .filter(({ peers }) => peers.some((peer) => at(move, peer) === move.to))
+        .filter(({ peers }) => peers.some((peer) => memberNameAt(move, peer) === move.to))
         .map(({ client }) => ({ client, system: move.system, leader: move.to })),
     );
     return { stranded, following };
@@ -108,37 +114,43 @@ export function createHolding() {
 
   return {
     locate,
-    stranded: async (moved: readonly Moved[], ground: Ground) => (await locate(moved, ground)).stranded,
+    stranded: async (moved: readonly LeaderChange[], context: ClientLookupContext) =>
+      (await locate(moved, context)).stranded,
 
     /** Returns the stranded clients, with `writes` set on those that try to write to the former leader. */
-    async withWrites(stranded: readonly Stranded[], ground: Ground): Promise<readonly Stranded[]> {
+    async withWrites(
+      stranded: readonly StrandedClient[],
+      context: ClientLookupContext,
+    ): Promise<readonly StrandedClient[]> {
       const own = ownAddresses();
-      const byAddress = containersByAddress(ground.details);
-      const writersAt = async (one: Stranded): Promise<readonly (string | undefined)[]> => {
-        const { way, log, clients } = memberOf(one, ground);
+      const byAddress = containersByAddress(context.details);
+      const writersAt = async (one: StrandedClient): Promise<readonly (string | undefined)[]> => {
+        const { way, log, clients } = memberOf(one, context);
         const { sessions, writing } = (await clients?.()) ?? {};
         if (way === undefined || sessions === undefined || writing === undefined) return [];
-        const probe = sessions(way, deadlineMs);
+        const probe = sessions(way, timeoutMs);
         const all = await probe.ask().finally(() => probe.close());
-        const askedS = uptime();
+        const queriedAtUptimeS = uptime();
         const here = all.filter(({ address }) => own.has(address ?? ''));
-        const sockets = here.length === 0 ? [] : await programs((peer) => wayAt([way], peer, own) !== undefined);
-        const names = programsBehind(here, sockets, askedS);
+        const sockets =
+          here.length === 0 ? [] : await programs((peer) => accessForPeer([way], peer, own) !== undefined);
+        const names = programsBySession(here, sockets, queriedAtUptimeS);
         return (await writing(all, way, log)).map(({ id, address }) => byAddress.get(address ?? '') ?? names.get(id));
       };
       const byMember = [...Map.groupBy(stranded, ({ system, member }) => `${system} ${member}`).values()];
-      const each = byMember.map(async (of): Promise<readonly Stranded[]> => {
+      const each = byMember.map(async (of): Promise<readonly StrandedClient[]> => {
         const open = of.find(({ writes }) => writes === undefined);
-        const writers = open === undefined ? [] : await writersAt(open).catch(unanswered<readonly string[]>([]));
+        const writers =
+          open === undefined ? [] : await writersAt(open).catch(fallbackOnStackError<readonly string[]>([]));
         return of.map((one) => (writers.includes(one.client) ? { ...one, writes: true } : one));
       });
       return (await Promise.all(each)).flat();
     },
 
     /** Whether the client's member was the leader shortly before monitoring began. */
-    async hasLed(one: Stranded, ground: Ground): Promise<boolean> {
-      const { log, clients } = memberOf(one, ground);
-      return (await clients?.())?.hasLed?.(one, ground.snapshot, log).catch(unanswered(false)) ?? false;
+    async hasLed(one: StrandedClient, context: ClientLookupContext): Promise<boolean> {
+      const { log, clients } = memberOf(one, context);
+      return (await clients?.())?.hasLed?.(one, context.snapshot, log).catch(fallbackOnStackError(false)) ?? false;
     },
   };
 }

@@ -19,26 +19,30 @@ export function containersByAddress(containers: readonly ContainerDetails[]): Re
 
 /** Returns this host's IP addresses, including container bridges: clients of a published port appear to come from those. */
 export const ownAddresses = (): ReadonlySet<string> =>
-  new Set(Object.values(networkInterfaces()).flatMap((cards = []) => cards.map(({ address }) => address)));
+  new Set(Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.map(({ address }) => address)));
 
 /** Finds the member that a peer address refers to, by the member's own address or by a port it publishes on this host. */
-export function wayAt(ways: readonly Access[], peer: string, own: ReadonlySet<string>): Access | undefined {
+export function accessForPeer(
+  accessList: readonly Access[],
+  peer: string,
+  own: ReadonlySet<string>,
+): Access | undefined {
   const host = hostOf(peer);
-  const byDoor = ways.find(({ endpoint, postgres }) => {
-    const door = postgres?.endpoint ?? endpoint;
-    if (door === null || peer !== `${host}:${door.port}`) return false;
-    return door.host === host || (own.has(host) && own.has(door.host));
+  const byPort = accessList.find(({ endpoint, postgres }) => {
+    const listener = postgres?.endpoint ?? endpoint;
+    if (listener === null || peer !== `${host}:${listener.port}`) return false;
+    return listener.host === host || (own.has(host) && own.has(listener.host));
   });
-  if (byDoor !== undefined || own.has(host)) return byDoor;
+  if (byPort !== undefined || own.has(host)) return byPort;
   const member = memberAt(
-    ways.map((way) => way.member),
+    accessList.map((access) => access.member),
     peer,
   );
-  return ways.find((way) => way.member === member);
+  return accessList.find((access) => access.member === member);
 }
 
 /** Whether the session originates inside the member's own container or host. */
-export const isInside = ({ address }: Session): boolean => address === null || /^(127\.|::1$)/.test(address);
+export const isLocalSession = ({ address }: Session): boolean => address === null || /^(127\.|::1$)/.test(address);
 
 /** Tolerance for comparing two kernel clocks that each have a resolution of 10 ms. */
 const slackMs = 20;
@@ -48,10 +52,10 @@ const slackMs = 20;
  * port over a new connection, which hides the source port. Such a session is matched to a program that is older than it
  * and has an unmatched connection. `askedS` is the machine's uptime when the sessions were queried.
  */
-export function programsBehind(
+export function programsBySession(
   sessions: readonly Session[],
   sockets: readonly ProgramSocket[],
-  askedS: number,
+  queriedAtUptimeS: number,
 ): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
   const left = new Map(sockets.filter(({ established }) => established).map(({ port, program }) => [port, program]));
@@ -63,10 +67,10 @@ export function programsBehind(
   const programs = [...Map.groupBy(left.values(), ({ name }) => name).values()].flatMap(([first, ...more]) =>
     first === undefined
       ? []
-      : [{ name: first.name, ageMs: (askedS - first.startedS) * 1_000, connections: 1 + more.length }],
+      : [{ name: first.name, ageMs: (queriedAtUptimeS - first.startedS) * 1_000, connections: 1 + more.length }],
   );
-  const passedOn = sessions.filter((one) => !names.has(one.id) && !isInside(one));
-  for (const { id, ageMs } of passedOn.sort((a, b) => b.ageMs - a.ageMs)) {
+  const proxied = sessions.filter((one) => !names.has(one.id) && !isLocalSession(one));
+  for (const { id, ageMs } of proxied.sort((a, b) => b.ageMs - a.ageMs)) {
     const [first, second, ...more] = programs.filter((one) => one.connections > 0 && one.ageMs + slackMs >= ageMs);
     if (first === undefined) continue;
     if (second === undefined) first.connections -= 1;

@@ -1,18 +1,18 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { connectionsIn, type Socket, socketsOf } from '../../engine/processes.ts';
-import { readText } from '../../engine/surroundings.ts';
+import { readTextOrNull } from '../../engine/surroundings.ts';
 
 /** A process on this machine. `name` is like `node (pid 812)`; `startedS` is its start time in seconds after boot. */
-export type Program = { readonly name: string; readonly startedS: number };
-export type ProgramSocket = Socket & { readonly program: Program };
-type Owner = { readonly pid: number; readonly program: Program };
+export type LocalProgram = { readonly name: string; readonly startedS: number };
+export type ProgramSocket = Socket & { readonly program: LocalProgram };
+type Owner = { readonly pid: number; readonly program: LocalProgram };
 
-const mostKept = 20_000;
+const maxCachedOwners = 20_000;
 /** Above this many open files, reading a process's file descriptors before every sample is too expensive. */
-const mostFiles = 500;
-const mostServers = 50;
+const maxOpenFiles = 500;
+const maxServers = 50;
 
 /**
  * Finds the local programs that own connections to the given peers. Linux only; other users' programs need root.
@@ -20,29 +20,29 @@ const mostServers = 50;
  * A connection that lasts milliseconds is closed before a search of all processes finds its owner. With `catchesBrief`,
  * the sockets of the likely owners (programs that listen on a port) are read just before and after the kernel's table.
  */
-export function createPrograms({
+export function createLocalProgramFinder({
   catchesBrief = false,
-} = {}): (isMeant: (peer: string) => boolean) => Promise<readonly ProgramSocket[]> {
+} = {}): (isRelevantPeer: (peer: string) => boolean) => Promise<readonly ProgramSocket[]> {
   /** Socket owners cached by inode, so that processes are searched once per connection. null: not a client's socket. */
   let owners = new Map<string, Owner | null>();
   let servers: readonly Owner[] = [];
-  return async (isMeant) => {
+  return async (isRelevantPeer) => {
     const user = process.geteuid?.();
     const isVisible = (uid: number): boolean => user === 0 || uid === user;
     const before = servers.flatMap(socketsHeldBy);
     const table = await socketsOf({ id: '', pid: process.pid }, null);
     const held = new Map([...before, ...servers.flatMap(socketsHeldBy)]);
     const sockets = connectionsIn(table).filter(
-      ({ peer, uid, inode }) => inode !== '0' && isVisible(uid) && isMeant(peer),
+      ({ peer, uid, inode }) => inode !== '0' && isVisible(uid) && isRelevantPeer(peer),
     );
     const listening = catchesBrief ? listeningIn(table).filter(({ uid }) => isVisible(uid)) : [];
-    const known: typeof owners = owners.size > mostKept ? new Map() : owners;
+    const known: typeof owners = owners.size > maxCachedOwners ? new Map() : owners;
     const missing = [...sockets, ...listening].map(({ inode }) => inode).filter((inode) => !known.has(inode));
     const found = await ownersOf(new Set(missing.filter((inode) => !held.has(inode))));
     for (const inode of missing) known.set(inode, held.get(inode) ?? found.get(inode) ?? null);
     owners = known;
     const listeners = listening.flatMap(({ inode }) => known.get(inode) ?? []);
-    servers = [...new Map(listeners.map((one) => [one.pid, one])).values()].slice(0, mostServers);
+    servers = [...new Map(listeners.map((one) => [one.pid, one])).values()].slice(0, maxServers);
     return sockets.flatMap((socket) => {
       const program = known.get(socket.inode)?.program;
       return program === undefined ? [] : [{ ...socket, program }];
@@ -61,7 +61,7 @@ function socketsHeldBy(owner: Owner): readonly (readonly [string, Owner])[] {
   const folder = `/proc/${owner.pid}/fd`;
   try {
     const files = readdirSync(folder);
-    return files.length > mostFiles ? [] : files.map((fd) => [inodeAt(`${folder}/${fd}`), owner]);
+    return files.length > maxOpenFiles ? [] : files.map((fd) => [inodeAt(`${folder}/${fd}`), owner]);
   } catch {
     return []; // the process has exited
   }
@@ -99,11 +99,11 @@ async function ownersOf(inodes: ReadonlySet<string>): Promise<ReadonlyMap<string
 }
 
 /** Identifies a process. Returns null for paws-top itself and for docker-proxy. */
-function programOf(pid: number): Program | null {
-  const stat = readText(`/proc/${pid}/stat`);
-  const [command = '', script = ''] = readText(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
+function programOf(pid: number): LocalProgram | null {
+  const stat = readTextOrNull(`/proc/${pid}/stat`);
+  const [command = '', script = ''] = readTextOrNull(`/proc/${pid}/cmdline`)?.split('\0') ?? [];
   // Use the command line, because Node's process name in the kernel is MainThread.
-  const name = plain(command.split(' ', 1)[0]?.split('/').at(-1) ?? '').slice(0, 40);
+  const name = sanitizeLine(command.split(' ', 1)[0]?.split('/').at(-1) ?? '').slice(0, 40);
   // When paws-top runs without flags, its process is still named node.
   const isOurs =
     name === 'paws-top' ||

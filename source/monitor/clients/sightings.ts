@@ -1,6 +1,6 @@
-import type { Stranded } from '../../stack/snapshot.ts';
+import type { StrandedClient } from '../../stack/snapshot.ts';
 import { strandedKey } from '../../stack/stranded.ts';
-import type { Located } from './holding.ts';
+import type { LocatedClients } from './holding.ts';
 
 /** How long to sample rapidly for a client that connects only briefly. */
 export const burstMs = 5_000;
@@ -11,9 +11,9 @@ export const burstPauseMs = (): number => 10 + 20 * Math.random();
 const defaultMinSightings = 8;
 const minSpanMs = 1_000;
 
-type Tally = { readonly one: Stranded; readonly count: number; readonly first: number; readonly last: number };
+type Tally = { readonly one: StrandedClient; readonly count: number; readonly first: number; readonly last: number };
 
-export const isFollowing = (one: Stranded, following: Located['following']): boolean =>
+export const isConnectedToLeader = (one: StrandedClient, following: LocatedClients['following']): boolean =>
   following.some((at) => at.client === one.client && at.system === one.system && at.leader === one.leader);
 
 /**
@@ -22,13 +22,13 @@ export const isFollowing = (one: Stranded, following: Located['following']): boo
  */
 export function createSightings(minSightings = defaultMinSightings) {
   const tallies = new Map<string, Tally>();
-  const followers = new Map<string, Located['following'][number]>();
+  const followers = new Map<string, LocatedClients['following'][number]>();
   /** The keys of the tallies that were absent from at least one sample. */
   const brief = new Set<string>();
   const isConfirmed = ({ count, first, last }: Tally): boolean => count >= minSightings && last - first >= minSpanMs;
   return {
     /** Adds a sample. Returns its clients that were seen often at a former leader and never at the current one. */
-    add({ stranded, following }: Located, now: number): readonly Stranded[] {
+    add({ stranded, following }: LocatedClients, now: number): readonly StrandedClient[] {
       for (const at of following) followers.set(`${at.system} ${at.leader} ${at.client}`, at);
       for (const one of stranded) {
         const { count = 0, first = now } = tallies.get(strandedKey(one)) ?? {};
@@ -37,12 +37,12 @@ export function createSightings(minSightings = defaultMinSightings) {
       const known = [...followers.values()];
       for (const [key, { one, last }] of tallies) {
         if (last < now) brief.add(key);
-        if (isFollowing(one, known) || now - last >= burstMs) tallies.delete(key);
+        if (isConnectedToLeader(one, known) || now - last >= burstMs) tallies.delete(key);
       }
       return [...tallies.values()].filter((tally) => tally.last === now && isConfirmed(tally)).map(({ one }) => one);
     },
     /** The intermittently connected clients that have not yet been seen often enough. */
-    unconfirmed: (): readonly Stranded[] =>
+    unconfirmed: (): readonly StrandedClient[] =>
       [...tallies].flatMap(([key, tally]) => (brief.has(key) && !isConfirmed(tally) ? [tally.one] : [])),
   };
 }

@@ -4,15 +4,15 @@ import type { Access } from '../../engine/types.ts';
 import type { EngineView } from '../../stack/snapshot.ts';
 
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
-export type CutOff = (access: Access) => Problem | null;
+export type TunnelProblemCheck = (access: Access) => Problem | null;
 
-export const cutOffBy =
+export const createTunnelProblemCheck =
   (
-    seen: () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> },
-  ): CutOff =>
+    getState: () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> },
+  ): TunnelProblemCheck =>
   ({ endpoint, member }) => {
     if (!isTunnel(endpoint?.via)) return null;
-    const { view, containers } = seen();
+    const { view, containers } = getState();
     const host = view?.hosts?.find(({ name }) => name === containers.get(member.container)?.host);
     if (view?.state === 'connected' && host?.problem == null) return null;
     const message = `${host === undefined ? 'its engine' : `host ${host.name}`} does not answer`;

@@ -1,37 +1,42 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { judge, neverRead, nextChange, type Reading } from '../../base/reading.ts';
-import { type Container, isTunnel, type Member, type System } from '../../base/topology.ts';
+import { neverRead, nextStatusChangeAt, type Reading, toReading } from '../../base/reading.ts';
+import { type Container, isTunnel, type Member, type SystemName } from '../../base/topology.ts';
 import type { Access } from '../../engine/types.ts';
-import { questionsOf } from '../../systems/by-system.ts';
+import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/probe.ts';
-import type { Members } from '../../systems/systems.ts';
-import type { openProbe, Question } from '../probes.ts';
-import type { CutOff } from './cut-off.ts';
+import type { MembersBySystem } from '../../systems/systems.ts';
+import type { openProbe, ProbeKind } from '../probes.ts';
+import type { TunnelProblemCheck } from './cut-off.ts';
 import { createPoller, type Poller } from './poller.ts';
 
 /** Opens a system's probe for one member. */
-export type OpenProbe = typeof openProbe;
+export type OpenMemberProbe = typeof openProbe;
 
 /** One poller per query. The first query is named after the system. */
 type Pollers = ReadonlyMap<string, Poller<unknown>>;
 type Entry = { readonly access: Access; readonly key: string; readonly pollers: Pollers };
 
 /** Manages the pollers of all members, and updates their connections from discovery results. */
-export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => number, cutOff: CutOff) {
+export function createMemberPollers(
+  openMemberProbe: OpenMemberProbe,
+  timeoutMs: number,
+  now: () => number,
+  tunnelProblemOf: TunnelProblemCheck,
+) {
   const entries = new Map<string, Entry>();
   const idOf = (member: Member): string => `${member.system}:${member.name}`;
 
   function open(access: Access, before: Entry | undefined): Entry {
-    const questions = questionsOf(access.member.system);
-    const poller = (question: Question) =>
+    const questions = probeKeysOf(access.member.system);
+    const poller = (question: ProbeKind) =>
       createPoller<unknown>(
         () =>
           access.endpoint?.via === 'ssh'
-            ? ask(question, access, deadlineMs).then(failingLate)
-            : ask(question, access, deadlineMs),
+            ? openMemberProbe(question, access, timeoutMs).then(withDelayedFailure)
+            : openMemberProbe(question, access, timeoutMs),
         now,
         before?.pollers.get(question)?.attempts,
-        () => cutOff(access),
+        () => tunnelProblemOf(access),
       );
     return {
       access,
@@ -53,10 +58,10 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
   return {
     /** Applies a discovery result: adds new members, reconnects changed ones and closes removed ones. */
     update(found: readonly Access[]): void {
-      const seen = new Set<string>();
+      const foundIds = new Set<string>();
       for (const access of found) {
         const id = idOf(access.member);
-        seen.add(id);
+        foundIds.add(id);
         const before = entries.get(id) ?? renamed(access.member);
         if (before?.key === JSON.stringify(access)) continue;
         if (before !== undefined) close(before);
@@ -64,38 +69,38 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
         entries.set(id, open(access, before));
       }
       for (const [id, entry] of entries) {
-        if (seen.has(id)) continue;
+        if (foundIds.has(id)) continue;
         close(entry);
         entries.delete(id);
       }
     },
     /** Polls all members whose container is running. Resolves when each has responded or failed. */
     async poll(running: (container: string) => boolean, answered: () => void): Promise<void> {
-      const asked: Promise<void>[] = [];
+      const polls: Promise<void>[] = [];
       for (const { access, pollers } of entries.values()) {
         if (access.member.container !== '' && !running(access.member.container)) continue;
         for (const poller of pollers.values()) {
-          asked.push(poller.poll().then((done) => (done ? answered() : undefined)));
+          polls.push(poller.poll().then((done) => (done ? answered() : undefined)));
         }
       }
-      await Promise.all(asked);
+      await Promise.all(polls);
     },
     /** Returns the readings of one system, or null if the stack does not have that system. */
     read(
-      system: System,
+      system: SystemName,
       members: readonly Member[],
       at: number,
       intervalMs: number,
       containers: ReadonlyMap<string, Container>,
-    ): Members[System] | null {
+    ): MembersBySystem[SystemName] | null {
       const own = members.filter((member) => member.system === system);
       if (own.length === 0) return null;
       return own.map((member) => {
         const entry = entries.get(idOf(member));
-        const present = member.container === '' || isUp(containers.get(member.container));
-        const readings = questionsOf(system).map(({ question, key }): [string, Reading<unknown>] => {
+        const present = member.container === '' || isContainerUp(containers.get(member.container));
+        const readings = probeKeysOf(system).map(({ question, key }): [string, Reading<unknown>] => {
           const poller = entry?.pollers.get(question);
-          const reading = poller === undefined ? neverRead : judge(poller.attempts, at, intervalMs, present);
+          const reading = poller === undefined ? neverRead : toReading(poller.attempts, at, intervalMs, present);
           return [key, reading];
         });
         return {
@@ -107,7 +112,7 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
           via: entry?.access.endpoint?.via ?? null,
           ...Object.fromEntries(readings),
         };
-      }) as unknown as Members[System];
+      }) as unknown as MembersBySystem[SystemName];
     },
     /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
     isAnyUnheard: (): boolean =>
@@ -127,7 +132,7 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
     nextChange(at: number, intervalMs: number): number | null {
       const changes = [...entries.values()]
         .flatMap(({ pollers }) => [...pollers.values()])
-        .flatMap((poller) => nextChange(poller.attempts, at, intervalMs) ?? []);
+        .flatMap((poller) => nextStatusChangeAt(poller.attempts, at, intervalMs) ?? []);
       return changes.length === 0 ? null : Math.min(...changes);
     },
     close(): void {
@@ -137,15 +142,15 @@ export function createMembers(ask: OpenProbe, deadlineMs: number, now: () => num
   };
 }
 
-const lineFirstMs = 100;
+const failureDelayMs = 100;
 
 /** Delays failures. When ssh exits, all its connections drop at once, and the engine's loss must be detected first. */
-const failingLate = (probe: Probe<unknown>): Probe<unknown> => ({
-  ask: () => probe.ask().catch((error: unknown) => sleep(lineFirstMs).then(() => Promise.reject(error))),
+const withDelayedFailure = (probe: Probe<unknown>): Probe<unknown> => ({
+  ask: () => probe.ask().catch((error: unknown) => sleep(failureDelayMs).then(() => Promise.reject(error))),
   close: () => probe.close(),
 });
 
 /** A paused container counts as up: it keeps its role and its connections, and only fails to respond. */
-export function isUp(container: Container | undefined): boolean {
+export function isContainerUp(container: Container | undefined): boolean {
   return container?.state === 'running' || container?.state === 'paused';
 }

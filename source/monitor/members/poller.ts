@@ -1,18 +1,18 @@
 import { type Problem, toProblem } from '../../base/errors.ts';
-import type { Attempts } from '../../base/reading.ts';
+import type { ProbeHistory } from '../../base/reading.ts';
 import type { Probe } from '../../systems/kit/probe.ts';
 
 /** Polls one member, and remembers its last successful response and its last failure. */
 export type Poller<T> = {
   /** Polls now and resolves true. If a poll is already in flight, the call is dropped, not queued, and resolves false. */
   poll(): Promise<boolean>;
-  readonly attempts: Attempts<T>;
+  readonly attempts: ProbeHistory<T>;
   readonly asking: boolean;
   /** Closes the connection but keeps the last results. */
   close(): void;
 };
 
-const nothing = { value: null, at: null, tookMs: null, problem: null };
+const noAttempts = { value: null, at: null, tookMs: null, problem: null };
 
 /**
  * @param open opens the probe on first use, and again after it has failed to open
@@ -23,15 +23,15 @@ const nothing = { value: null, at: null, tookMs: null, problem: null };
 export function createPoller<T>(
   open: () => Promise<Probe<T>>,
   now: () => number,
-  before: Attempts<T> = nothing,
-  cutOff: () => Problem | null = () => null,
+  before: ProbeHistory<T> = noAttempts,
+  tunnelProblem: () => Problem | null = () => null,
 ): Poller<T> {
   let attempts = before;
   let probe: Probe<T> | null = null;
-  let asking = false;
+  let isPolling = false;
   let closed = false;
 
-  async function ask(): Promise<void> {
+  async function runProbe(): Promise<void> {
     const started = now();
     try {
       probe ??= await open();
@@ -39,26 +39,26 @@ export function createPoller<T>(
       const value = await probe.ask();
       attempts = { value, at: now(), tookMs: now() - started, problem: null };
     } catch (error) {
-      attempts = { ...attempts, problem: cutOff() ?? toProblem(error, now() - started) };
+      attempts = { ...attempts, problem: tunnelProblem() ?? toProblem(error, now() - started) };
     }
   }
 
   return {
     get attempts() {
       // Store the problem: the tunnel may recover before the next poll, and its failure is not the member's fault.
-      const problem = cutOff();
+      const problem = tunnelProblem();
       if (problem !== null) attempts = { ...attempts, problem };
       return attempts;
     },
     get asking() {
-      return asking;
+      return isPolling;
     },
     async poll() {
-      if (asking || closed) return false;
-      asking = true;
+      if (isPolling || closed) return false;
+      isPolling = true;
       // Do not connect to a closed tunnel's port: another process may be using it by now.
-      if (cutOff() === null) await ask();
-      asking = false;
+      if (tunnelProblem() === null) await runProbe();
+      isPolling = false;
       return true;
     },
     close() {

@@ -1,9 +1,9 @@
 import { deflate, inflateSync } from 'node:zlib';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { createSnapshotDecoder, createSnapshotEncoder, type Frame } from './snapshot-codec.ts';
+import { createSnapshotDecoder, createSnapshotEncoder, type SnapshotFrame } from './snapshot-codec.ts';
 
 /** A sequence of snapshots, each stored as a delta from the previous one. */
-export type Group = {
+export type SnapshotGroup = {
   /** The snapshot times in epoch ms, ascending. */
   readonly times: readonly number[];
   add(snapshot: Snapshot): void;
@@ -16,7 +16,7 @@ export type Group = {
   bytes(): number;
 };
 
-export function createGroup(): Group {
+export function createSnapshotGroup(): SnapshotGroup {
   let times: number[] = [];
   let ends: number[] = [];
   let length = 0;
@@ -60,15 +60,15 @@ export function createGroup(): Group {
     close,
     open() {
       const decoder = createSnapshotDecoder();
-      const made: Snapshot[] = [];
+      const decoded: Snapshot[] = [];
       let all = whole();
       return (index) => {
         if ((ends[index] ?? 0) > all.length) all = whole(); // frames were added since
-        for (let next = made.length; next <= index; next += 1) {
-          const frame: Frame = { key: next === 0, bytes: all.subarray(ends[next - 1] ?? 0, ends[next]) };
-          made.push(decoder.decode(frame));
+        for (let next = decoded.length; next <= index; next += 1) {
+          const frame: SnapshotFrame = { key: next === 0, bytes: all.subarray(ends[next - 1] ?? 0, ends[next]) };
+          decoded.push(decoder.decode(frame));
         }
-        return made[index] as Snapshot;
+        return decoded[index] as Snapshot;
       };
     },
     bytes() {

@@ -1,65 +1,65 @@
 import type { Report } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import type { Past } from '../types.ts';
-import { createGroup, type Group } from './past-group.ts';
-import { changesBetween } from './snapshot-shape.ts';
+import type { SnapshotHistory } from '../types.ts';
+import { createSnapshotGroup, type SnapshotGroup } from './past-group.ts';
+import { diffJson } from './snapshot-shape.ts';
 
 const minute = 60_000;
 
 /** The retention tiers: snapshot interval, duration of a group (compressed as a unit) and retention time. */
-const grains = [
+const retentionTiers = [
   { everyMs: 0, groupMs: minute, keptMs: 10 * minute },
   { everyMs: 10_000, groupMs: 10 * minute, keptMs: 120 * minute },
   { everyMs: minute, groupMs: 60 * minute, keptMs: 1_440 * minute },
 ] as const;
 /** Maximum extra snapshots per group for verdict changes, so that a flapping verdict cannot exhaust memory. */
-const mostChanges = 60;
+const maxChangesPerGroup = 60;
 
-type Grain = (typeof grains)[number];
+type RetentionTier = (typeof retentionTiers)[number];
 
 /**
  * A bounded snapshot history: every snapshot for ten minutes, one per ten seconds for two hours, one per minute for a
  * day, plus those where a verdict changed. Every tier is filled from the start, so ageing only needs to drop old data.
  */
-export function createPast(): Past & {
+export function createSnapshotHistory(): SnapshotHistory & {
   keep(snapshot: Snapshot, report: Report): void;
   /** Returns the memory used. */
   bytes(): number;
 } {
-  const shelves = grains.map(createShelf);
+  const tierStores = retentionTiers.map(createTierStore);
   let last: Snapshot | null = null;
   let verdicts = '';
-  let opened: { readonly group: Group; readonly snapshot: (index: number) => Snapshot } | null = null;
+  let opened: { readonly group: SnapshotGroup; readonly snapshot: (index: number) => Snapshot } | null = null;
 
   /** Whether only the time differs from the last snapshot, as happens when an event is published between polls. */
   function isRepeated(snapshot: Snapshot): boolean {
     if (last === null || snapshot.at < last.at || snapshot.at - last.at > snapshot.intervalMs / 2) return false;
-    const changes = changesBetween(last, snapshot);
+    const changes = diffJson(last, snapshot);
     return changes.length <= (snapshot.at === last.at ? 0 : 1);
   }
 
   return {
     get range() {
-      const from = Math.min(...shelves.map((shelf) => shelf.first()));
+      const from = Math.min(...tierStores.map((tier) => tier.first()));
       return last === null || from > last.at ? null : { from, to: last.at };
     },
     keep(snapshot, report) {
       if (isRepeated(snapshot)) return;
       if (last !== null && snapshot.at < last.at) {
         // The clock was set back: drop the snapshots now in the future, or they would interleave with new ones.
-        for (const shelf of shelves) shelf.cut(snapshot.at);
+        for (const tier of tierStores) tier.cut(snapshot.at);
         opened = null;
       }
       const now = verdictsOf(report);
-      for (const shelf of shelves) shelf.keep(snapshot, last !== null && now !== verdicts);
+      for (const tier of tierStores) tier.keep(snapshot, last !== null && now !== verdicts);
       verdicts = now;
       last = snapshot;
     },
     snapshotAt(at) {
-      const found = shelves.map((shelf) => shelf.before(at, true)).filter((place) => place !== null);
-      const best = found.reduce<Place | null>(
-        (best, place) => (best !== null && best.at >= place.at ? best : place),
+      const found = tierStores.map((tier) => tier.before(at, true)).filter((location) => location !== null);
+      const best = found.reduce<SnapshotLocation | null>(
+        (best, location) => (best !== null && best.at >= location.at ? best : location),
         null,
       );
       if (best === null) return null;
@@ -67,32 +67,32 @@ export function createPast(): Past & {
       return opened.snapshot(best.index);
     },
     beside(at, by) {
-      const found = shelves.map((shelf) => (by === 1 ? shelf.after(at) : (shelf.before(at, false)?.at ?? null)));
+      const found = tierStores.map((tier) => (by === 1 ? tier.after(at) : (tier.before(at, false)?.at ?? null)));
       const times = found.filter((time) => time !== null);
       if (times.length === 0) return null;
       return by === 1 ? Math.min(...times) : Math.max(...times);
     },
-    bytes: () => shelves.reduce((sum, shelf) => sum + shelf.bytes(), 0),
+    bytes: () => tierStores.reduce((sum, tier) => sum + tier.bytes(), 0),
   };
 }
 
 const verdictsOf = (report: Report): string =>
   [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict)].join();
 
-type Place = { readonly group: Group; readonly index: number; readonly at: number };
+type SnapshotLocation = { readonly group: SnapshotGroup; readonly index: number; readonly at: number };
 
 /** Stores the snapshots of one retention tier, oldest first. */
-function createShelf({ everyMs, groupMs, keptMs }: Grain) {
-  let groups: Group[] = [];
+function createTierStore({ everyMs, groupMs, keptMs }: RetentionTier) {
+  let groups: SnapshotGroup[] = [];
   /** The open group, and the number of the time interval it covers. */
-  let current: { readonly group: Group; readonly number: number; changes: number } | null = null;
+  let current: { readonly group: SnapshotGroup; readonly number: number; changes: number } | null = null;
   let lastAt = Number.NEGATIVE_INFINITY;
 
   function groupFor(at: number): NonNullable<typeof current> {
     const number = Math.floor(at / groupMs);
     if (current?.number === number) return current;
     current?.group.close();
-    current = { group: createGroup(), number, changes: 0 };
+    current = { group: createSnapshotGroup(), number, changes: 0 };
     groups = [...groups.filter(({ times }) => (times.at(-1) ?? 0) >= at - keptMs), current.group];
     return current;
   }
@@ -103,16 +103,16 @@ function createShelf({ everyMs, groupMs, keptMs }: Grain) {
       if (!isDue && !isChange) return;
       const into = groupFor(snapshot.at);
       if (!isDue) {
-        if (into.changes >= mostChanges) return;
+        if (into.changes >= maxChangesPerGroup) return;
         into.changes += 1;
       }
       into.group.add(snapshot);
       lastAt = snapshot.at;
     },
     /** Finds the last snapshot taken before `at`, or exactly at it if `orAt` is set. */
-    before(at: number, orAt: boolean): Place | null {
+    before(at: number, orAt: boolean): SnapshotLocation | null {
       for (let nth = groups.length - 1; nth >= 0; nth -= 1) {
-        const group = groups[nth] as Group;
+        const group = groups[nth] as SnapshotGroup;
         const index = group.times.findLastIndex((time) => time < at || (orAt && time === at));
         if (index >= 0) return { group, index, at: group.times[index] as number };
       }

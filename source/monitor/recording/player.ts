@@ -2,18 +2,18 @@ import { toProblem } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
 import { report as assess } from '../../stack/assess.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
-import { isGap, momentBeside, seenFrom, shownFrom } from '../moments.ts';
+import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../moments.ts';
 import { createStore } from '../store.ts';
-import type { History, Past, Travel, View } from '../types.ts';
+import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
 
 export type PlayerOptions = {
   /** The name shown in the header. */
   readonly name: string;
-  readonly past: Past;
+  readonly past: SnapshotHistory;
   /** All events of the recording, in the order they were logged. */
   readonly events: readonly StackEvent[];
   /** Returns the metric history up to `at` (epoch ms), once per frame. `finer` is called when more detail has loaded. */
-  readonly historyAt: (at: number, finer: () => void) => History;
+  readonly historyAt: (at: number, finer: () => void) => MetricHistory;
   /** The start position in epoch ms, clamped to the recording; null starts at the beginning. */
   readonly at: number | null;
   readonly speed: number;
@@ -23,20 +23,20 @@ export type PlayerOptions = {
   readonly clock: { now(): number; after(ms: number, callback: () => void): () => void };
 };
 
-export type Player = Travel & {
+export type Player = TimeTravel & {
   /** Shows the first frame and starts playback. */
   start(): void;
   close(): void;
 };
 
-export const slowest = 0.25;
-export const fastest = 600;
+export const minPlaybackSpeed = 0.25;
+export const maxPlaybackSpeed = 600;
 /** Minimum time per frame, about what the eye can follow. Faster playback skips the snapshots in between. */
 const frameMs = 100;
 /** Maximum time to show the snapshot before a gap, so that playback skips e.g. a night when the machine was suspended. */
 const gapMs = 1_000;
 /** The same limit as the live event log. */
-const keptEvents = 2_000;
+const maxEvents = 2_000;
 
 /**
  * Plays a recording at real time multiplied by the speed, showing a frame whenever a snapshot is due. Stepping pauses
@@ -50,7 +50,7 @@ export function createPlayer(options: PlayerOptions): Player {
   /** `from` is the displayed recording time; `since` is the real time when playback from it began, or null if paused. */
   let from = clamped(options.at ?? past.range?.from ?? 0);
   let since: number | null = null;
-  let speed = within(options.speed);
+  let speed = clampSpeed(options.speed);
   let cancel = (): void => {};
   let trouble = options.trouble === undefined ? null : { text: options.trouble };
 
@@ -59,13 +59,13 @@ export function createPlayer(options: PlayerOptions): Player {
   }
 
   /** Seeks to a time, then plays or pauses. */
-  function go(to: number, plays: boolean): void {
+  function seek(to: number, shouldPlay: boolean): void {
     attempt(() => {
       cancel();
       from = clamped(to);
-      const next = plays ? past.beside(from, 1) : null;
+      const next = shouldPlay ? past.beside(from, 1) : null;
       since = next === null ? null : clock.now();
-      if (next === null && plays && past.range !== null) from = past.range.to;
+      if (next === null && shouldPlay && past.range !== null) from = past.range.to;
       show();
       if (next !== null) wait(next);
     });
@@ -74,12 +74,12 @@ export function createPlayer(options: PlayerOptions): Player {
   function wait(next: number): void {
     const due = (next - from) / speed;
     const shown = store.get()?.snapshot;
-    if (shown !== undefined && isGap(shown, next)) {
-      cancel = clock.after(Math.max(frameMs, Math.min(gapMs, due)), () => go(next, true));
+    if (shown !== undefined && isSnapshotGap(shown, next)) {
+      cancel = clock.after(Math.max(frameMs, Math.min(gapMs, due)), () => seek(next, true));
       return;
     }
     // A timer may fire slightly early.
-    cancel = clock.after(Math.max(frameMs, due), () => go(Math.max(at(), next), true));
+    cancel = clock.after(Math.max(frameMs, due), () => seek(Math.max(at(), next), true));
   }
 
   /** Runs a seek. If the recording cannot be read, pauses on the last displayed frame and reports the error. */
@@ -102,7 +102,7 @@ export function createPlayer(options: PlayerOptions): Player {
     if (snapshot === null) return;
     const shown = store.get();
     const report = shown?.snapshot === snapshot ? shown.report : assess(snapshot);
-    store.publish({ snapshot, report, ...log.until(from), history: historyAt(from, showAgain) } satisfies View);
+    store.publish({ snapshot, report, ...log.until(from), history: historyAt(from, showAgain) } satisfies StackView);
   }
 
   function showAgain(): void {
@@ -115,12 +115,12 @@ export function createPlayer(options: PlayerOptions): Player {
     position: () => ({ at: at(), range: past.range, moves: since !== null }),
     step(unit, by) {
       attempt(() => {
-        const to = momentBeside({ past, ...log.all() }, at(), unit, by);
-        if (to !== null) go(to, false);
+        const to = adjacentTime({ past, ...log.all() }, at(), unit, by);
+        if (to !== null) seek(to, false);
       });
     },
-    goTo: (to) => go(shownFrom(to, past), false),
-    toNow: () => go(at(), true),
+    goTo: (to) => seek(firstSnapshotTimeFrom(to, past), false),
+    toNow: () => seek(at(), true),
     play: {
       name,
       get speed() {
@@ -131,16 +131,16 @@ export function createPlayer(options: PlayerOptions): Player {
       },
       toggle() {
         const ended = since === null && past.beside(from, 1) === null;
-        go(ended ? (past.range?.from ?? from) : at(), since === null);
+        seek(ended ? (past.range?.from ?? from) : at(), since === null);
       },
       faster(by) {
-        const plays = since !== null;
+        const shouldPlay = since !== null;
         const to = at();
-        speed = within(nextSpeed(speed, by));
-        go(to, plays);
+        speed = clampSpeed(nextSpeed(speed, by));
+        seek(to, shouldPlay);
       },
     },
-    start: () => go(from, true),
+    start: () => seek(from, true),
     close: () => cancel(),
   };
 }
@@ -149,12 +149,12 @@ export function createPlayer(options: PlayerOptions): Player {
 const nextSpeed = (speed: number, by: 1 | -1): number =>
   2 ** (by === 1 ? Math.floor(Math.log2(speed)) + 1 : Math.ceil(Math.log2(speed)) - 1);
 
-const within = (speed: number): number => Math.min(Math.max(speed, slowest), fastest);
+const clampSpeed = (speed: number): number => Math.min(Math.max(speed, minPlaybackSpeed), maxPlaybackSpeed);
 
 /** Provides the events of a recording that were known at a given time, and the incidents derived from them. */
 function createPlayedLog(recorded: readonly StackEvent[]) {
   /** Observation times, made non-decreasing so that a clock that was set back does not reorder the events. */
-  const moments = recorded.map(seenFrom);
+  const moments = recorded.map(eventObservedAt);
   for (const [index, moment] of moments.entries()) moments[index] = Math.max(moment, moments[index - 1] ?? 0);
   let known = 0;
   let events: readonly StackEvent[] = [];
@@ -167,7 +167,7 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
         if (count < known) incidents = [];
         incidents = incidentsOf(recorded.slice(0, count), { after: incidents, from: count < known ? 0 : known });
         known = count;
-        events = recorded.slice(Math.max(0, count - keptEvents), count);
+        events = recorded.slice(Math.max(0, count - maxEvents), count);
       }
       return { events, incidents };
     },

@@ -5,8 +5,8 @@ import { StackError } from '../../base/errors.ts';
 const [closeFile, statFile, writeFile] = [promisify(close), promisify(stat), promisify(write)];
 
 /** Maximum write backlog for a slow disk. */
-const mostWaiting = 16 * 2 ** 20;
-const lookEveryMs = 1_000;
+const maxBacklogBytes = 16 * 2 ** 20;
+const checkIntervalMs = 1_000;
 
 export type RecorderFile = {
   /** Number of bytes appended so far. */
@@ -27,7 +27,7 @@ export function createRecorderFile(
   failed: (error: StackError) => void,
   syncFile: (descriptor: number) => Promise<void> = promisify(fdatasync),
 ): RecorderFile {
-  const descriptor = opened(path);
+  const descriptor = createExclusiveFile(path);
   const { ino } = fstatSync(descriptor);
   let waiting: Uint8Array[] = [];
   let waitingBytes = 0;
@@ -38,11 +38,11 @@ export function createRecorderFile(
   /** True if data was written since the last sync. */
   let unsynced = false;
   let closing: Promise<void> | null = null;
-  const looking = setInterval(() => {
-    void look();
+  const checkTimer = setInterval(() => {
+    void checkFileExists();
     if (unsynced) syncing ??= sync();
-  }, lookEveryMs);
-  looking.unref();
+  }, checkIntervalMs);
+  checkTimer.unref();
 
   function fail(message: string, cause?: unknown): void {
     if (ended) return;
@@ -62,16 +62,16 @@ export function createRecorderFile(
           unsynced = true;
         }
       } catch (error) {
-        fail(sentenceOf(error), error);
+        fail(describeFileError(error), error);
       }
     }
     writing = null;
   }
 
   /** Checks that the file still exists, because writes to a deleted file succeed but are lost. */
-  async function look(): Promise<void> {
-    const there = await statFile(path).catch(() => null);
-    if (there?.ino !== ino) fail('the file was moved or removed');
+  async function checkFileExists(): Promise<void> {
+    const stats = await statFile(path).catch(() => null);
+    if (stats?.ino !== ino) fail('the file was moved or removed');
   }
 
   /** Syncs to disk, so that a power failure loses at most the last second. Takes about 2 ms, longer on a slow disk. */
@@ -80,13 +80,13 @@ export function createRecorderFile(
     try {
       await syncFile(descriptor);
     } catch (error) {
-      fail(sentenceOf(error), error);
+      fail(describeFileError(error), error);
     }
     syncing = null;
   }
 
   async function finish(): Promise<void> {
-    clearInterval(looking);
+    clearInterval(checkTimer);
     await writing;
     await syncing;
     if (unsynced) await sync();
@@ -103,7 +103,7 @@ export function createRecorderFile(
       bytes += more.length;
       waitingBytes += more.length;
       waiting.push(more);
-      if (waitingBytes > mostWaiting) fail('the disk takes nothing any more');
+      if (waitingBytes > maxBacklogBytes) fail('the disk takes nothing any more');
       writing ??= drain();
     },
     close() {
@@ -113,7 +113,7 @@ export function createRecorderFile(
   };
 }
 
-function opened(path: string): number {
+function createExclusiveFile(path: string): number {
   try {
     const descriptor = openSync(path, 'wx', 0o600);
     if (fstatSync(descriptor).isFile()) return descriptor;
@@ -126,12 +126,12 @@ function opened(path: string): number {
         `${path} is there already and is not written over; name another file, or remove it`,
       );
     }
-    throw new StackError('usage', `${path} can't be written: ${sentenceOf(error)}`, { cause: error });
+    throw new StackError('usage', `${path} can't be written: ${describeFileError(error)}`, { cause: error });
   }
   throw new StackError('usage', `${path} is no file; name one that is not there yet`);
 }
 
-const sentences: Readonly<Record<string, string>> = {
+const errorMessages: Readonly<Record<string, string>> = {
   ENOENT: 'there is no such folder',
   ENOTDIR: 'there is no such folder',
   EACCES: 'this user may not',
@@ -141,7 +141,7 @@ const sentences: Readonly<Record<string, string>> = {
   EDQUOT: "this user's share of the disk is full",
 };
 
-function sentenceOf(error: unknown): string {
+function describeFileError(error: unknown): string {
   const { code = '', message = String(error) } = error as NodeJS.ErrnoException;
-  return sentences[code] ?? message;
+  return errorMessages[code] ?? message;
 }

@@ -1,10 +1,10 @@
 import type { StackError } from '../../base/errors.ts';
-import type { Store, View } from '../types.ts';
-import { createFigureKeeper } from './recorder-figures.ts';
+import type { MonitorStore, StackView } from '../types.ts';
+import { createMetricsRecorder } from './recorder-figures.ts';
 import { createRecorderFile } from './recorder-file.ts';
 import { minuteMs } from './recording-figures.ts';
-import { firstLine, type RecordKind, recordBytes, recordKinds } from './recording-file.ts';
-import { createPacker, packJson } from './recording-pack.ts';
+import { encodeRecord, type RecordKind, recordingHeaderLine, recordKinds } from './recording-file.ts';
+import { compressJson, createFrameCompressor } from './recording-pack.ts';
 import { createSnapshotEncoder } from './snapshot-codec.ts';
 
 /** The metadata stored in a recording. */
@@ -20,7 +20,7 @@ export type RecordingMeta = {
 
 export type RecorderOptions = {
   readonly path: string;
-  readonly store: Store;
+  readonly store: MonitorStore;
   /** Returns the current time in epoch ms. */
   readonly now: () => number;
   /** The version of paws-top. */
@@ -31,7 +31,7 @@ export type RecorderOptions = {
   readonly onEnd: (error: StackError) => void;
 };
 
-export type Recorder = {
+export type SessionRecorder = {
   /** Number of bytes written so far. */
   readonly bytes: number;
   /** The start time in epoch ms. */
@@ -45,11 +45,11 @@ export type Recorder = {
  * included, so that an ongoing incident is recorded with its beginning. Callers never wait for the disk.
  * @throws StackError `usage` if the file already exists or cannot be created
  */
-export function startRecorder({ path, store, now, version, drillReports, onEnd }: RecorderOptions): Recorder {
+export function startRecorder({ path, store, now, version, drillReports, onEnd }: RecorderOptions): SessionRecorder {
   const since = now();
   const encoder = createSnapshotEncoder();
-  const pack = createPacker();
-  let written: View['snapshot'] | null = null;
+  const pack = createFrameCompressor();
+  let written: StackView['snapshot'] | null = null;
   let stack: string | null = null;
   let lastEvent = 0;
   let ended = false;
@@ -61,36 +61,38 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
     onEnd(error);
   });
   const append = (kind: RecordKind, at: number, payload: Uint8Array): void =>
-    file.append(recordBytes(kind, at, payload));
-  const appendMeta = (view: View | null): void => {
+    file.append(encodeRecord(kind, at, payload));
+  const appendMeta = (view: StackView | null): void => {
     stack = view?.snapshot.stack ?? '';
     const meta: RecordingMeta = { version, stack, intervalMs: view?.snapshot.intervalMs ?? 0, startedAt: since };
     append(recordKinds.meta, since, Buffer.from(JSON.stringify(meta)));
   };
 
-  const figures = createFigureKeeper((minute, kept) => append(recordKinds.figures, minute * minuteMs, packJson(kept)));
+  const metricsRecorder = createMetricsRecorder((minute, kept) =>
+    append(recordKinds.figures, minute * minuteMs, compressJson(kept)),
+  );
 
-  function take(): void {
+  function recordCurrentView(): void {
     const view = store.get();
     if (view === null) return;
     const { snapshot, events } = view;
     // The previous minute's metrics must precede this minute's records.
-    if (snapshot !== written) figures.take(view);
+    if (snapshot !== written) metricsRecorder.take(view);
     if (snapshot.stack !== stack) appendMeta(view);
     const fresh = events.slice(events.findLastIndex(({ id }) => id <= lastEvent) + 1);
     lastEvent = events.at(-1)?.id ?? lastEvent;
-    if (fresh.length > 0) append(recordKinds.events, snapshot.at, packJson(fresh));
+    if (fresh.length > 0) append(recordKinds.events, snapshot.at, compressJson(fresh));
     if (snapshot === written) return;
     written = snapshot;
     const frame = encoder.encode(snapshot);
     append(frame.key ? recordKinds.key : recordKinds.delta, snapshot.at, pack(frame));
   }
 
-  file.append(Buffer.from(firstLine));
+  file.append(Buffer.from(recordingHeaderLine));
   if (store.get() === null) appendMeta(null);
-  take();
-  const unsubscribe = store.subscribe(take);
-  const drills = drillReports?.((report) => append(recordKinds.drill, now(), packJson(report)));
+  recordCurrentView();
+  const unsubscribe = store.subscribe(recordCurrentView);
+  const drills = drillReports?.((report) => append(recordKinds.drill, now(), compressJson(report)));
 
   function end(): void {
     if (ended) return;
@@ -106,7 +108,7 @@ export function startRecorder({ path, store, now, version, drillReports, onEnd }
     async stop() {
       if (ended) return;
       end();
-      figures.end();
+      metricsRecorder.end();
       await drills?.close();
       await file.close();
     },

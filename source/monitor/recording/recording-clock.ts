@@ -3,16 +3,16 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 
 const minuteMs = 60_000;
 /** A backward step up to this size is a routine clock correction and is ignored. */
-const putBackMs = 1_000;
+const clockToleranceMs = 1_000;
 /** Snapshot numbers in this range are taken to be epoch ms (years 2001 to 5138); no stack metric comes close to it. */
-const [firstMoment, lastMoment] = [1e12, 1e14];
+const [minTimestamp, maxTimestamp] = [1e12, 1e14];
 
 /**
  * The playback clock of a recording, which follows the machine's clock while that moves forward. After the clock was
  * set back, all times are shifted later by whole minutes so that they do not overlap earlier ones. The shift shrinks
  * again when the clock is corrected or the recording has a gap.
  */
-export function createRecordedClock(putBack: (from: number, to: number, laterMs: number) => void) {
+export function createRecordedClock(onClockSetBack: (from: number, to: number, laterMs: number) => void) {
   let [before, last] = [Number.NEGATIVE_INFINITY, Number.NEGATIVE_INFINITY];
   let [shiftMs, shiftBefore] = [0, 0];
   return {
@@ -22,31 +22,31 @@ export function createRecordedClock(putBack: (from: number, to: number, laterMs:
     },
     /** Advances to the next record's time. Returns its playback time, which is never before that of an earlier record. */
     reach(at: number): number {
-      const isBack = at < before - putBackMs;
+      const isBack = at < before - clockToleranceMs;
       if (isBack || at > before + minuteMs) {
         shiftBefore = shiftMs;
         shiftMs = Math.max(0, minuteMs * (Math.floor((last - at) / minuteMs) + 1));
       }
-      if (isBack) putBack(before, at, shiftMs);
+      if (isBack) onClockSetBack(before, at, shiftMs);
       before = at;
       last = Math.max(last, at + shiftMs);
       return last;
     },
     /** Shifts an event to playback time. One observed before the clock was set back lies ahead and gets the old shift. */
     event(event: StackEvent): StackEvent {
-      const ms = event.seenAt > before + putBackMs ? shiftBefore : shiftMs;
+      const ms = event.seenAt > before + clockToleranceMs ? shiftBefore : shiftMs;
       return ms === 0 ? event : { ...event, at: event.at + ms, seenAt: event.seenAt + ms };
     },
   };
 }
 
 /** Shifts every timestamp in a snapshot by `ms`, which leaves ages unchanged. */
-export const laterBy = (snapshot: Snapshot, ms: number): Snapshot =>
-  ms === 0 ? snapshot : (moved(snapshot, ms) as Snapshot);
+export const shiftSnapshotTimes = (snapshot: Snapshot, ms: number): Snapshot =>
+  ms === 0 ? snapshot : (shiftTimes(snapshot, ms) as Snapshot);
 
-function moved(value: unknown, ms: number): unknown {
-  if (typeof value === 'number') return value > firstMoment && value < lastMoment ? value + ms : value;
-  if (Array.isArray(value)) return value.map((item) => moved(item, ms));
+function shiftTimes(value: unknown, ms: number): unknown {
+  if (typeof value === 'number') return value > minTimestamp && value < maxTimestamp ? value + ms : value;
+  if (Array.isArray(value)) return value.map((item) => shiftTimes(item, ms));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, moved(inner, ms)]));
+  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, shiftTimes(inner, ms)]));
 }

@@ -23,16 +23,16 @@ export const recordKinds = {
 export type RecordKind = (typeof recordKinds)[keyof typeof recordKinds];
 
 const version = 1;
-export const firstLine = `paws-top recording ${version}\n`;
+export const recordingHeaderLine = `paws-top recording ${version}\n`;
 const headerBytes = 17;
 const checkedFrom = 8;
 /** A record outside these limits is corrupt. They are checked before the checksum to speed up finding the next record. */
-const mostPayloadBytes = 64 * 2 ** 20;
-const mostKind = 31;
+const maxPayloadBytes = 64 * 2 ** 20;
+const maxKind = 31;
 const [earliest, latest] = [Date.UTC(1980), Date.UTC(3000)];
 
 /** Encodes one record. `at` is in epoch ms. */
-export function recordBytes(kind: RecordKind, at: number, payload: Uint8Array): Buffer {
+export function encodeRecord(kind: RecordKind, at: number, payload: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(headerBytes + payload.length);
   bytes.writeUInt32LE(payload.length, 0);
   bytes.writeUInt8(kind, checkedFrom);
@@ -51,11 +51,11 @@ export type FoundRecord = {
 };
 
 /** A corrupt byte range that belongs to no record, either between two records or after the last one. */
-export type Damage = { readonly offset: number; readonly bytes: number; readonly atEnd: boolean };
+export type CorruptRange = { readonly offset: number; readonly bytes: number; readonly atEnd: boolean };
 
 export type RecordingFile = {
   /** Reports every record and corrupt range in file order. A payload is valid only until the next read. */
-  scan(found: (record: FoundRecord, payload: Buffer) => void, damaged: (damage: Damage) => void): void;
+  scan(found: (record: FoundRecord, payload: Buffer) => void, damaged: (damage: CorruptRange) => void): void;
   /** Reads a record's payload. @throws StackError if the file was truncated after it was opened */
   payload(record: Pick<FoundRecord, 'offset' | 'length'>): Buffer;
   close(): void;
@@ -63,10 +63,10 @@ export type RecordingFile = {
 
 /** @throws StackError with a one-line hint if the file is missing, is not a recording, or has a newer format version */
 export function openRecordingFile(path: string): RecordingFile {
-  const descriptor = opened(path);
+  const descriptor = openRegularFile(path);
   try {
     const { size } = fstatSync(descriptor);
-    const read = windowOn(descriptor, size);
+    const read = createBlockReader(descriptor, size);
     checkFirstLine(path, read(0, Math.min(size, 64)).toString('latin1'));
     return {
       scan: (found, damaged) => scan(read, size, found, damaged),
@@ -83,7 +83,7 @@ export function openRecordingFile(path: string): RecordingFile {
   }
 }
 
-function opened(path: string): number {
+function openRegularFile(path: string): number {
   let descriptor: number | null = null;
   try {
     // Without O_NONBLOCK, opening a named pipe would block until it has a writer.
@@ -91,15 +91,15 @@ function opened(path: string): number {
     if (fstatSync(descriptor).isFile()) return descriptor;
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    const why = code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'this user may not read it' : code;
-    throw new StackError('usage', `${path} can't be read: ${why}; name a file that \`paws-top record\` wrote`);
+    const reason = code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'this user may not read it' : code;
+    throw new StackError('usage', `${path} can't be read: ${reason}; name a file that \`paws-top record\` wrote`);
   }
   closeSync(descriptor);
   throw new StackError('usage', `${path} is no file; name one that \`paws-top record\` wrote`);
 }
 
 function checkFirstLine(path: string, start: string): void {
-  if (start.startsWith(firstLine)) return;
+  if (start.startsWith(recordingHeaderLine)) return;
   if (start === '') throw new StackError('precondition', `${path} is empty: nothing was recorded into it`);
   const later = Number(/^paws-top recording (\d+)\n/.exec(start)?.[1] ?? 0);
   throw new StackError(
@@ -113,7 +113,7 @@ function checkFirstLine(path: string, start: string): void {
 type Read = (offset: number, length: number) => Buffer;
 
 /** Returns a reader that caches large blocks. A read past the end of the file returns fewer bytes. */
-function windowOn(descriptor: number, size: number): Read {
+function createBlockReader(descriptor: number, size: number): Read {
   const blockBytes = Math.min(size, 4 * 2 ** 20);
   let block = Buffer.alloc(0);
   let from = 0;
@@ -142,11 +142,11 @@ function recordAt(read: Read, offset: number, size: number): FoundRecord | null 
   const length = header.readUInt32LE(0);
   const kind = header.readUInt8(checkedFrom);
   const at = header.readDoubleLE(checkedFrom + 1);
-  if (kind > mostKind || !(at > earliest && at < latest)) return null;
-  if (length > mostPayloadBytes || offset + headerBytes + length > size) return null;
-  const sum = header.readUInt32LE(4);
+  if (kind > maxKind || !(at > earliest && at < latest)) return null;
+  if (length > maxPayloadBytes || offset + headerBytes + length > size) return null;
+  const checksum = header.readUInt32LE(4);
   const checked = read(offset + checkedFrom, headerBytes - checkedFrom + length);
-  if (crc32(checked) !== sum) return null;
+  if (crc32(checked) !== checksum) return null;
   return { kind, at, offset: offset + headerBytes, length };
 }
 
@@ -154,9 +154,9 @@ function scan(
   read: Read,
   size: number,
   found: (record: FoundRecord, payload: Buffer) => void,
-  damaged: (damage: Damage) => void,
+  damaged: (damage: CorruptRange) => void,
 ): void {
-  let offset = firstLine.length;
+  let offset = recordingHeaderLine.length;
   let badFrom: number | null = null;
   while (offset < size) {
     const record = recordAt(read, offset, size);

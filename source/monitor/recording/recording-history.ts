@@ -1,12 +1,12 @@
-import { historyFrom } from '../history-view.ts';
-import type { History, Span } from '../types.ts';
+import { createHistoryView } from '../history-view.ts';
+import type { GraphSpan, MetricHistory } from '../types.ts';
 import { minuteMs } from './recording-figures.ts';
-import { createMinutes, type Fineness, type RecordedFigures } from './recording-minutes.ts';
+import { createMinuteMetricsCache, type MetricResolution, type RecordedMetrics } from './recording-minutes.ts';
 
-type Look = { readonly minutes: number; readonly fineness: Fineness };
+type HistoryWindow = { readonly minutes: number; readonly fineness: MetricResolution };
 /** How far back a view reaches, and the resolution to compute from snapshots. A full day of them takes minutes to read. */
-const recent: Look = { minutes: 10, fineness: 12 };
-const looks: Readonly<Record<Span, Look>> = {
+const recent: HistoryWindow = { minutes: 10, fineness: 12 };
+const windowsBySpan: Readonly<Record<GraphSpan, HistoryWindow>> = {
   '10m': { minutes: 10, fineness: 60 },
   '2h': { minutes: 120, fineness: 1 },
   '24h': { minutes: 1_440, fineness: 1 },
@@ -19,7 +19,7 @@ export type RecordedHistory = {
    * Returns the metric history up to `at` (epoch ms). `finer` is called when more detail has loaded for the requested
    * series. If it is omitted, all data is read synchronously, which can take seconds.
    */
-  at(at: number, finer?: () => void): History;
+  at(at: number, finer?: () => void): MetricHistory;
   close(): void;
 };
 
@@ -28,18 +28,18 @@ export type RecordedHistory = {
  * minutes are available immediately. Data that needs snapshots (per-second values for the ten-minute graph, or anything
  * in an older recording) is read on demand in short slices.
  */
-export function createRecordedHistory(figures: RecordedFigures): RecordedHistory {
-  const { range } = figures.past;
-  const minutes = createMinutes(figures);
+export function createRecordedHistory(recordedMetrics: RecordedMetrics): RecordedHistory {
+  const { range } = recordedMetrics.past;
+  const minutes = createMinuteMetricsCache(recordedMetrics);
   /** One identity object per metric. They are discarded when more data is loaded, which invalidates the cached graphs. */
   const lines = new Map<string, { readonly key: string }>();
   /** The requested minutes that are not loaded at the required resolution yet. */
-  const wanted = new Map<number, Fineness>();
+  const wanted = new Map<number, MetricResolution>();
   let reading: Generator<void, void> | null = null;
   let timer: NodeJS.Immediate | undefined;
-  let tell: (() => void) | undefined;
+  let onLoaded: (() => void) | undefined;
 
-  const seenFrom = historyFrom({
+  const historyAsOf = createHistoryView({
     open: () => range && Math.floor(range.to / 1_000),
     lineOf(key) {
       const line = lines.get(key) ?? { key };
@@ -73,40 +73,40 @@ export function createRecordedHistory(figures: RecordedFigures): RecordedHistory
     return false;
   }
 
-  function readOn(): void {
+  function continueReading(): void {
     timer = undefined;
-    if (readFor(sliceMs)) tell?.();
-    else timer = setImmediate(readOn);
+    if (readFor(sliceMs)) onLoaded?.();
+    else timer = setImmediate(continueReading);
   }
 
-  function look(at: number, { minutes: count, fineness }: Look): void {
+  function requestWindow(at: number, { minutes: count, fineness }: HistoryWindow): void {
     const last = Math.floor(at / minuteMs);
     for (let minute = last - count; minute <= last; minute += 1) {
       if (!minutes.isKnown(minute, fineness) && (wanted.get(minute) ?? 0) < fineness) wanted.set(minute, fineness);
     }
     if (wanted.size === 0) return;
-    if (tell === undefined) readFor(Number.POSITIVE_INFINITY);
-    else timer ??= setImmediate(readOn);
+    if (onLoaded === undefined) readFor(Number.POSITIVE_INFINITY);
+    else timer ??= setImmediate(continueReading);
   }
 
-  const looked = (history: History, at: number): History => ({
+  const withLazyLoading = (history: MetricHistory, at: number): MetricHistory => ({
     series(key) {
-      look(at, recent);
+      requestWindow(at, recent);
       return history.series(key);
     },
     graph(key, span) {
-      look(at, looks[span]);
-      look(at, recent);
+      requestWindow(at, windowsBySpan[span]);
+      requestWindow(at, recent);
       return history.graph(key, span);
     },
-    until: (earlier) => looked(history.until(Math.min(at, earlier)), Math.min(at, earlier)),
+    until: (earlier) => withLazyLoading(history.until(Math.min(at, earlier)), Math.min(at, earlier)),
   });
 
   return {
     at(at, finer) {
       wanted.clear();
-      tell = finer;
-      return looked(seenFrom(at), at);
+      onLoaded = finer;
+      return withLazyLoading(historyAsOf(at), at);
     },
     close: () => clearImmediate(timer),
   };

@@ -3,11 +3,11 @@ import { duration, plural } from '../../base/format.ts';
 import type { RecordingMeta } from './recorder.ts';
 import { createRecordedClock } from './recording-clock.ts';
 import { minuteMs } from './recording-figures.ts';
-import { type Damage, type RecordingFile, recordKinds } from './recording-file.ts';
-import { unpackJson } from './recording-pack.ts';
+import { type CorruptRange, type RecordingFile, recordKinds } from './recording-file.ts';
+import { decompressJson } from './recording-pack.ts';
 
 /** A snapshot's location in the file and its time. */
-export type Place = {
+export type SnapshotIndexEntry = {
   /** The playback time in epoch ms; never earlier than that of the previous snapshot. */
   readonly at: number;
   /** How much later `at` is than the original time, because the clock was set back earlier in the recording. */
@@ -21,30 +21,30 @@ export type Place = {
 export type RecordingIndex = {
   readonly meta: RecordingMeta | null;
   /** The snapshots in file order. Each is decoded starting from the last keyframe at or before it. */
-  readonly places: readonly Place[];
+  readonly places: readonly SnapshotIndexEntry[];
   readonly events: readonly StackEvent[];
   readonly drills: readonly unknown[];
   /** The location of each minute's metrics. Minutes are numbered from the epoch. */
-  readonly figures: ReadonlyMap<number, Pick<Place, 'offset' | 'length'>>;
+  readonly figures: ReadonlyMap<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>;
   /** User-facing notes about unreadable data and shifted times. */
   readonly notes: readonly string[];
 };
 
 /** Scans the whole file without decoding its snapshots. */
-export function indexOf(file: RecordingFile): RecordingIndex {
+export function indexRecording(file: RecordingFile): RecordingIndex {
   let meta: RecordingMeta | null = null;
-  const places: Place[] = [];
+  const places: SnapshotIndexEntry[] = [];
   const events: StackEvent[] = [];
   const drills: unknown[] = [];
-  const figures = new Map<number, Pick<Place, 'offset' | 'length'>>();
+  const figures = new Map<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>();
   const notes: string[] = [];
   /** Set after corruption: the deltas up to the next keyframe depend on unreadable data and are skipped. */
   let lost: { readonly bytes: number; snapshots: number } | null = null;
   let last = 0;
-  const clock = createRecordedClock((from, to, laterMs) => notes.push(putBack(from, to, laterMs)));
+  const clock = createRecordedClock((from, to, laterMs) => notes.push(describeClockSetBack(from, to, laterMs)));
 
   const endOfLoss = (until: string): void => {
-    if (lost !== null) notes.push(damaged(lost, last, until));
+    if (lost !== null) notes.push(describeCorruption(lost, last, until));
     lost = null;
   };
   file.scan(
@@ -62,15 +62,15 @@ export function indexOf(file: RecordingFile): RecordingIndex {
         meta = JSON.parse(payload.toString('utf8')) as RecordingMeta;
       } else if (kind === recordKinds.events) {
         clock.reach(at);
-        for (const event of unpackJson(payload) as readonly StackEvent[]) events.push(clock.event(event));
+        for (const event of decompressJson(payload) as readonly StackEvent[]) events.push(clock.event(event));
       } else if (kind === recordKinds.drill) {
-        drills.push(unpackJson(payload));
+        drills.push(decompressJson(payload));
       } else if (kind === recordKinds.figures) {
         figures.set(Math.floor((at + clock.shiftMs) / minuteMs), { offset, length });
       }
     },
-    (damage: Damage) => {
-      if (damage.atEnd) notes.push(cutOff(damage.bytes));
+    (damage: CorruptRange) => {
+      if (damage.atEnd) notes.push(describeTruncation(damage.bytes));
       else lost = { bytes: damage.bytes + (lost?.bytes ?? 0), snapshots: lost?.snapshots ?? 0 };
     },
   );
@@ -80,16 +80,20 @@ export function indexOf(file: RecordingFile): RecordingIndex {
 
 const iso = (at: number): string => new Date(at).toISOString();
 
-const damaged = ({ bytes, snapshots }: { bytes: number; snapshots: number }, last: number, until: string): string => {
-  const what = `${bytesOf(bytes)} in the middle are damaged`;
+const describeCorruption = (
+  { bytes, snapshots }: { bytes: number; snapshots: number },
+  last: number,
+  until: string,
+): string => {
+  const what = `${formatByteCount(bytes)} in the middle are damaged`;
   const also = snapshots === 0 ? '' : `, and ${plural(snapshots, 'snapshot')} that need them`;
   return `${what}${also}: from ${last === 0 ? 'its beginning' : iso(last)} to ${until} nothing new shows.`;
 };
 
-const putBack = (last: number, at: number, laterMs: number): string =>
+const describeClockSetBack = (last: number, at: number, laterMs: number): string =>
   `The clock was put back from ${iso(last)} to ${iso(at)} meanwhile: what was seen from then on shows ${duration(laterMs)} later.`;
 
-const cutOff = (count: number): string =>
-  `Its last ${bytesOf(count)} are left out: it was ended in the middle of writing them.`;
+const describeTruncation = (count: number): string =>
+  `Its last ${formatByteCount(count)} are left out: it was ended in the middle of writing them.`;
 
-const bytesOf = (count: number): string => plural(count, 'byte');
+const formatByteCount = (count: number): string => plural(count, 'byte');

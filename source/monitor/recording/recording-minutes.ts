@@ -1,31 +1,31 @@
-import { closeFigures, type MinuteFigures, minuteMs, roughFigures } from './recording-figures.ts';
+import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-figures.ts';
 import type { RecordedPast } from './recording-past.ts';
 
 /** Cache sizes in minutes: two days of coarse data (about 10 kB each with 13 members), and per-second data (50 kB each). */
-const keptFar = 2_880;
-const keptNear = 30;
+const maxCoarseMinutes = 2_880;
+const maxPerSecondMinutes = 30;
 
 /** The number of values per minute: 1 from a single snapshot, 12 as recorded, or 60 for one per second. */
-export type Fineness = 1 | 12 | 60;
-type Known = { readonly fineness: Fineness; readonly figures: MinuteFigures };
+export type MetricResolution = 1 | 12 | 60;
+type CachedMinute = { readonly fineness: MetricResolution; readonly figures: MinuteMetrics };
 
 /** The metric data of a recording. Minutes are numbered from the epoch. */
-export type RecordedFigures = {
+export type RecordedMetrics = {
   readonly past: RecordedPast;
   /** Returns the metrics recorded for a minute, or null if there are none. @throws StackError if they cannot be read */
-  readonly recorded: (minute: number) => MinuteFigures | null;
+  readonly recorded: (minute: number) => MinuteMetrics | null;
   /** The poll interval of the recording. */
   readonly intervalMs: number;
 };
 
 /** Caches the metrics of each requested minute at the requested resolution. */
-export function createMinutes({ past, recorded, intervalMs }: RecordedFigures) {
-  const far = new Map<number, Known | null>();
+export function createMinuteMetricsCache({ past, recorded, intervalMs }: RecordedMetrics) {
+  const coarse = new Map<number, CachedMinute | null>();
   /** Per-second data. Only the per-second graph uses it, so that viewing that graph does not change the others. */
-  const near = new Map<number, MinuteFigures>();
+  const perSecond = new Map<number, MinuteMetrics>();
 
   /** Returns the metrics that are available without decoding snapshots, or null. */
-  function given(minute: number): Known | null {
+  function loadRecorded(minute: number): CachedMinute | null {
     try {
       const figures = recorded(minute);
       if (figures !== null) return { fineness: 12, figures };
@@ -34,44 +34,46 @@ export function createMinutes({ past, recorded, intervalMs }: RecordedFigures) {
     return next === null || next >= (minute + 1) * minuteMs ? { fineness: 60, figures: {} } : null;
   }
 
-  function farOf(minute: number): Known | null {
-    const known = far.get(minute);
-    return known === undefined ? keep(far, minute, given(minute), keptFar) : known;
+  function coarseOf(minute: number): CachedMinute | null {
+    const known = coarse.get(minute);
+    return known === undefined ? putInCache(coarse, minute, loadRecorded(minute), maxCoarseMinutes) : known;
   }
 
   return {
     /** Returns the mean over `seconds` starting at `second`, within one minute. NaN: no data, or not loaded yet. */
     valueAt(key: string, second: number, seconds: number): number {
       const minute = Math.floor(second / 60);
-      const figures = (seconds === 1 ? near.get(minute) : undefined) ?? farOf(minute)?.figures;
+      const figures = (seconds === 1 ? perSecond.get(minute) : undefined) ?? coarseOf(minute)?.figures;
       const values = figures?.[key];
       return values === undefined ? Number.NaN : meanOf(values, second % 60, seconds);
     },
-    isKnown: (minute: number, fineness: Fineness): boolean =>
-      (fineness === 60 && near.has(minute)) || (farOf(minute)?.fineness ?? 0) >= fineness,
+    isKnown: (minute: number, fineness: MetricResolution): boolean =>
+      (fineness === 60 && perSecond.has(minute)) || (coarseOf(minute)?.fineness ?? 0) >= fineness,
     /** Computes a minute's metrics from its snapshots, yielding after each. If they are unreadable, keeps the known values. */
-    *read(minute: number, fineness: Fineness): Generator<void, void> {
-      const known = farOf(minute);
+    *read(minute: number, fineness: MetricResolution): Generator<void, void> {
+      const known = coarseOf(minute);
       let figures = known?.figures ?? {};
       try {
-        figures = yield* fineness === 1 ? roughFigures(past, minute) : closeFigures(past, minute, intervalMs);
+        figures = yield* fineness === 1
+          ? estimateMinuteMetrics(past, minute)
+          : computePerSecondMetrics(past, minute, intervalMs);
       } catch {} // the error is reported when that snapshot is displayed
-      if (fineness !== 1) keep(near, minute, figures, keptNear);
-      const kept: Known = fineness === 1 ? { fineness, figures } : { fineness: 12, figures: meansOf(figures) };
-      if ((known?.fineness ?? 0) < kept.fineness) keep(far, minute, kept, keptFar);
+      if (fineness !== 1) putInCache(perSecond, minute, figures, maxPerSecondMinutes);
+      const kept: CachedMinute = fineness === 1 ? { fineness, figures } : { fineness: 12, figures: meansOf(figures) };
+      if ((known?.fineness ?? 0) < kept.fineness) putInCache(coarse, minute, kept, maxCoarseMinutes);
     },
   };
 }
 
-function keep<Value>(known: Map<number, Value>, minute: number, value: Value, most: number): Value {
+function putInCache<Value>(known: Map<number, Value>, minute: number, value: Value, maxSize: number): Value {
   known.set(minute, value);
   const oldest = known.keys().next().value;
-  if (known.size > most && oldest !== undefined) known.delete(oldest);
+  if (known.size > maxSize && oldest !== undefined) known.delete(oldest);
   return value;
 }
 
 /** Downsamples to twelve five-second means, the form in which metrics are recorded. */
-const meansOf = (figures: MinuteFigures): MinuteFigures =>
+const meansOf = (figures: MinuteMetrics): MinuteMetrics =>
   Object.fromEntries(
     Object.entries(figures).map(([key, values]) => [
       key,

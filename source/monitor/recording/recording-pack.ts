@@ -1,5 +1,5 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import type { Frame } from './snapshot-codec.ts';
+import type { SnapshotFrame } from './snapshot-codec.ts';
 
 /** The size of deflate's sliding window. */
 const windowBytes = 32 * 1_024;
@@ -11,18 +11,18 @@ const limit = { maxOutputLength: 64 * 2 ** 20 };
  * one stream, yet can be read as soon as it is written.
  */
 function createWindow() {
-  let said = Buffer.alloc(0);
+  let recentBytes = Buffer.alloc(0);
   return {
-    options: (key: boolean) => (key || said.length === 0 ? {} : { dictionary: said }),
-    add({ key, bytes }: Frame): void {
-      said = Buffer.concat(key ? [bytes] : [said, bytes]);
-      if (said.length > windowBytes) said = said.subarray(-windowBytes);
+    options: (key: boolean) => (key || recentBytes.length === 0 ? {} : { dictionary: recentBytes }),
+    add({ key, bytes }: SnapshotFrame): void {
+      recentBytes = Buffer.concat(key ? [bytes] : [recentBytes, bytes]);
+      if (recentBytes.length > windowBytes) recentBytes = recentBytes.subarray(-windowBytes);
     },
   };
 }
 
 /** Returns a function that compresses consecutive frames. */
-export function createPacker(): (frame: Frame) => Buffer {
+export function createFrameCompressor(): (frame: SnapshotFrame) => Buffer {
   const window = createWindow();
   return (frame) => {
     const packed = deflateRawSync(frame.bytes, window.options(frame.key));
@@ -32,7 +32,7 @@ export function createPacker(): (frame: Frame) => Buffer {
 }
 
 /** Decompresses consecutive frames, starting at a keyframe. @throws Error if the bytes are not valid compressed frames */
-export function createUnpacker(): (key: boolean, packed: Uint8Array) => Frame {
+export function createFrameDecompressor(): (key: boolean, packed: Uint8Array) => SnapshotFrame {
   const window = createWindow();
   return (key, packed) => {
     const frame = { key, bytes: inflateRawSync(packed, { ...window.options(key), ...limit }) };
@@ -41,5 +41,6 @@ export function createUnpacker(): (key: boolean, packed: Uint8Array) => Frame {
   };
 }
 
-export const packJson = (value: unknown): Buffer => deflateRawSync(JSON.stringify(value));
-export const unpackJson = (packed: Uint8Array): unknown => JSON.parse(inflateRawSync(packed, limit).toString('utf8'));
+export const compressJson = (value: unknown): Buffer => deflateRawSync(JSON.stringify(value));
+export const decompressJson = (packed: Uint8Array): unknown =>
+  JSON.parse(inflateRawSync(packed, limit).toString('utf8'));

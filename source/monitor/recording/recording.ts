@@ -1,18 +1,18 @@
 import { StackError } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
-import type { Past } from '../types.ts';
+import type { SnapshotHistory } from '../types.ts';
 import type { RecordingMeta } from './recorder.ts';
-import type { MinuteFigures } from './recording-figures.ts';
+import type { MinuteMetrics } from './recording-figures.ts';
 import { openRecordingFile } from './recording-file.ts';
 import { createRecordedHistory, type RecordedHistory } from './recording-history.ts';
-import { indexOf } from './recording-index.ts';
-import { unpackJson } from './recording-pack.ts';
+import { indexRecording } from './recording-index.ts';
+import { decompressJson } from './recording-pack.ts';
 import { createRecordedPast } from './recording-past.ts';
 
 export type OpenedRecording = {
   readonly meta: RecordingMeta;
-  readonly past: Past;
+  readonly past: SnapshotHistory;
   /** All events in the order they were logged, including those from before the first snapshot. */
   readonly events: readonly StackEvent[];
   /** The incidents derived from all events. */
@@ -33,7 +33,7 @@ export type OpenedRecording = {
  */
 export function openRecording(path: string): OpenedRecording {
   const file = openRecordingFile(path);
-  const { meta, places, events, drills, figures, notes } = indexOf(file);
+  const { meta, places, events, drills, figures, notes } = indexRecording(file);
   if (places.length === 0) {
     file.close();
     throw new StackError('precondition', `${path} shows nothing: it was ended before anything was seen`);
@@ -43,7 +43,7 @@ export function openRecording(path: string): OpenedRecording {
     past,
     recorded(minute) {
       const place = figures.get(minute);
-      return place === undefined ? null : (unpackJson(file.payload(place)) as MinuteFigures);
+      return place === undefined ? null : (decompressJson(file.payload(place)) as MinuteMetrics);
     },
     intervalMs: meta?.intervalMs || 1_000,
   });

@@ -10,17 +10,17 @@ export type ByteWriter = {
   bytes(): Uint8Array;
 };
 
-export function byteWriter(): ByteWriter {
+export function createByteWriter(): ByteWriter {
   let buffer = Buffer.allocUnsafe(1_024);
   let length = 0;
-  const room = (more: number): void => {
+  const ensureCapacity = (more: number): void => {
     if (length + more <= buffer.length) return;
     const larger = Buffer.allocUnsafe(Math.max(2 * buffer.length, length + more));
     buffer.copy(larger, 0, 0, length);
     buffer = larger;
   };
   const varint = (value: number): void => {
-    room(8);
+    ensureCapacity(8);
     let rest = value;
     while (rest >= 0x80) {
       buffer[length++] = (rest % 0x80) | 0x80;
@@ -30,20 +30,20 @@ export function byteWriter(): ByteWriter {
   };
   return {
     byte(value) {
-      room(1);
+      ensureCapacity(1);
       buffer[length++] = value;
     },
     varint,
     // Zigzag encoding as in Protocol Buffers, but with arithmetic, because shifts are limited to 32 bits.
     signed: (value) => varint(value < 0 ? -2 * value - 1 : 2 * value),
     float(value) {
-      room(8);
+      ensureCapacity(8);
       length = buffer.writeDoubleLE(value, length);
     },
     text(value) {
       const size = Buffer.byteLength(value);
       varint(size);
-      room(size);
+      ensureCapacity(size);
       length += buffer.write(value, length);
     },
     bytes: () => buffer.subarray(0, length),
@@ -59,7 +59,7 @@ export type ByteReader = {
 };
 
 /** Reads the output of a `ByteWriter`. @throws RangeError on reading past the end */
-export function byteReader(bytes: Uint8Array): ByteReader {
+export function createByteReader(bytes: Uint8Array): ByteReader {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = 0;
   const byte = (): number => buffer.readUInt8(at++);

@@ -1,13 +1,13 @@
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { byteReader, byteWriter } from './snapshot-bytes.ts';
-import { changed, changesBetween, type Growing, growing, type Json } from './snapshot-shape.ts';
-import { valueReader, valueWriter } from './snapshot-values.ts';
+import { createByteReader, createByteWriter } from './snapshot-bytes.ts';
+import { applyJsonChanges, diffJson, type Json, type SizedJsonTree, toSizedJsonTree } from './snapshot-shape.ts';
+import { createValueReader, createValueWriter } from './snapshot-values.ts';
 
 /** An encoded snapshot. A keyframe is the full snapshot as JSON; a delta needs every frame since its keyframe. */
-export type Frame = { readonly key: boolean; readonly bytes: Uint8Array };
+export type SnapshotFrame = { readonly key: boolean; readonly bytes: Uint8Array };
 
 /** The number of value kinds. A change is one varint: positions skipped times this number, plus the kind. */
-const kindBits = 16;
+const kindCount = 16;
 
 /**
  * Encodes chronological snapshots as lossless deltas: `createSnapshotDecoder` restores each snapshot's JSON form
@@ -17,39 +17,39 @@ const kindBits = 16;
 export function createSnapshotEncoder(keyEveryMs = 60_000) {
   let before: Snapshot | null = null;
   let keyAt = 0;
-  let write = valueWriter();
+  let write = createValueWriter();
 
   return {
     /** @param asKey forces a keyframe */
-    encode(snapshot: Snapshot, asKey = false): Frame {
+    encode(snapshot: Snapshot, asKey = false): SnapshotFrame {
       const last = before;
       before = snapshot;
       if (asKey || last === null || snapshot.at < last.at || snapshot.at - keyAt >= keyEveryMs) {
         keyAt = snapshot.at;
-        write = valueWriter();
+        write = createValueWriter();
         return { key: true, bytes: Buffer.from(JSON.stringify(snapshot)) };
       }
-      return { key: false, bytes: delta(last, snapshot, write) };
+      return { key: false, bytes: encodeDelta(last, snapshot, write) };
     },
   };
 }
 
 /** Layout: elapsed time, number of changes, each change's position and kind, then the values. Similar data stays together. */
-function delta(before: Snapshot, after: Snapshot, write: ReturnType<typeof valueWriter>): Uint8Array {
-  const changes = changesBetween(before, after);
-  const [head, values] = [byteWriter(), byteWriter()];
-  const passed = passedBetween(before.at, after.at);
+function encodeDelta(before: Snapshot, after: Snapshot, write: ReturnType<typeof createValueWriter>): Uint8Array {
+  const changes = diffJson(before, after);
+  const [head, values] = [createByteWriter(), createByteWriter()];
+  const passed = elapsedBetween(before.at, after.at);
   head.signed(passed);
   head.varint(changes.length);
   let next = 0;
   for (const { place, before: was, after: is } of changes) {
-    head.varint((place - next) * kindBits + write(was, is, { passed }, values));
+    head.varint((place - next) * kindCount + write(was, is, { passed }, values));
     next = place + 1;
   }
   return Buffer.concat([head.bytes(), values.bytes()]);
 }
 
-const passedBetween = (before: number, after: number): number =>
+const elapsedBetween = (before: number, after: number): number =>
   Number.isSafeInteger(after - before) ? after - before : 0;
 
 /**
@@ -57,35 +57,39 @@ const passedBetween = (before: number, after: number): number =>
  * not change. @throws Error (of any kind) if the bytes are not valid frames
  */
 export function createSnapshotDecoder() {
-  let before: Growing | null = null;
-  let read = valueReader();
+  let before: SizedJsonTree | null = null;
+  let read = createValueReader();
 
   return {
-    decode({ key, bytes }: Frame): Snapshot {
+    decode({ key, bytes }: SnapshotFrame): Snapshot {
       if (key) {
         const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8');
-        before = growing(JSON.parse(text) as Json);
-        read = valueReader();
+        before = toSizedJsonTree(JSON.parse(text) as Json);
+        read = createValueReader();
       } else if (before === null) {
         throw new Error('a change of nothing');
       } else {
-        before = applied(before, bytes, read);
+        before = applyDelta(before, bytes, read);
       }
       return before.tree as unknown as Snapshot;
     },
   };
 }
 
-function applied(before: Growing, bytes: Uint8Array, read: ReturnType<typeof valueReader>): Growing {
-  const from = byteReader(bytes);
+function applyDelta(
+  before: SizedJsonTree,
+  bytes: Uint8Array,
+  read: ReturnType<typeof createValueReader>,
+): SizedJsonTree {
+  const from = createByteReader(bytes);
   const passed = from.signed();
   const places: number[] = [];
   const kinds: number[] = [];
   for (let left = from.varint(), next = 0; left > 0; left--) {
-    const word = from.varint();
-    next += Math.floor(word / kindBits);
+    const header = from.varint();
+    next += Math.floor(header / kindCount);
     places.push(next++);
-    kinds.push(word % kindBits);
+    kinds.push(header % kindCount);
   }
-  return changed(before, places, (was, nth) => read(kinds[nth] ?? -1, was, { passed }, from));
+  return applyJsonChanges(before, places, (was, nth) => read(kinds[nth] ?? -1, was, { passed }, from));
 }

@@ -1,7 +1,7 @@
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [key: string]: Json };
 
 /** One changed node. `place` is its pre-order index in the old tree. */
-export type Change = { readonly place: number; readonly before: Json; readonly after: Json };
+export type JsonChange = { readonly place: number; readonly before: Json; readonly after: Json };
 
 const isTree = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
@@ -40,8 +40,8 @@ function sameShape(before: object, after: object, keys: readonly string[] | null
 }
 
 /** Returns the smallest subtrees that differ, by ascending index. Identical objects are not traversed. */
-export function changesBetween(before: unknown, after: unknown): readonly Change[] {
-  const changes: Change[] = [];
+export function diffJson(before: unknown, after: unknown): readonly JsonChange[] {
+  const changes: JsonChange[] = [];
   let place = 0;
   const walk = (was: unknown, is: unknown): void => {
     if (was === is) {
@@ -68,35 +68,38 @@ export function changesBetween(before: unknown, after: unknown): readonly Change
 }
 
 /** The node counts of a tree and its subtrees. The object is reused as long as only leaf values change. */
-type Shape = { readonly size: number; readonly parts: readonly Shape[] };
-const leaf: Shape = { size: 1, parts: [] };
+type TreeShape = { readonly size: number; readonly parts: readonly TreeShape[] };
+const leaf: TreeShape = { size: 1, parts: [] };
 
-function shapeOf(value: Json): Shape {
+function shapeOf(value: Json): TreeShape {
   if (!isTree(value)) return leaf;
   return shapeWith(Object.values(value).map(shapeOf));
 }
 
-const shapeWith = (parts: readonly Shape[]): Shape => ({ size: parts.reduce((sum, { size }) => sum + size, 1), parts });
+const shapeWith = (parts: readonly TreeShape[]): TreeShape => ({
+  size: parts.reduce((sum, { size }) => sum + size, 1),
+  parts,
+});
 
 /** An immutable JSON tree with its node counts. An updated tree shares its unchanged subtrees with the previous one. */
-export type Growing = { readonly tree: Json; readonly shape: Shape };
-export const growing = (tree: Json): Growing => ({ tree, shape: shapeOf(tree) });
+export type SizedJsonTree = { readonly tree: Json; readonly shape: TreeShape };
+export const toSizedJsonTree = (tree: Json): SizedJsonTree => ({ tree, shape: shapeOf(tree) });
 
 /** Returns the tree with new values at the ascending indexes `places`. `change` is called with each old value in turn. */
-export function changed(
-  { tree, shape }: Growing,
+export function applyJsonChanges(
+  { tree, shape }: SizedJsonTree,
   places: readonly number[],
   change: (before: Json, nth: number) => Json,
-): Growing {
+): SizedJsonTree {
   let place = 0;
   let nth = 0;
-  const isChanged = ({ size }: Shape): boolean => (places[nth] ?? Number.POSITIVE_INFINITY) < place + size;
+  const isChanged = ({ size }: TreeShape): boolean => (places[nth] ?? Number.POSITIVE_INFINITY) < place + size;
 
   /** Called only for nodes that change or contain a change. */
-  const walk = (node: Json, known: Shape): Growing => {
+  const walk = (node: Json, known: TreeShape): SizedJsonTree => {
     if (places[nth] === place || !isTree(node)) {
       place += known.size;
-      return growing(change(node, nth++));
+      return toSizedJsonTree(change(node, nth++));
     }
     place += 1;
     // Spreading copies every key as an own property, even `__proto__`, so assigning to it is safe.
@@ -104,15 +107,15 @@ export function changed(
     const keys = Object.keys(copy);
     let { parts } = known;
     for (let index = 0; index < keys.length; index++) {
-      const part = known.parts[index] as Shape;
+      const part = known.parts[index] as TreeShape;
       if (!isChanged(part)) {
         place += part.size;
         continue;
       }
       const key = keys[index] as string;
-      const grown = walk(copy[key] as Json, part);
-      copy[key] = grown.tree;
-      if (grown.shape !== part) parts = parts.with(index, grown.shape);
+      const updated = walk(copy[key] as Json, part);
+      copy[key] = updated.tree;
+      if (updated.shape !== part) parts = parts.with(index, updated.shape);
     }
     return { tree: copy, shape: parts === known.parts ? known : shapeWith(parts) };
   };

@@ -24,7 +24,7 @@ const kinds = {
 
 const pageBytes = 4_096;
 /** Larger numbers are treated as epoch ms (2001 onwards). No stack metric comes close, and one would still decode correctly. */
-const firstMoment = 1e12;
+const minTimestamp = 1e12;
 const scales = [
   [kinds.tenths, 10],
   [kinds.hundredths, 100],
@@ -32,13 +32,13 @@ const scales = [
 ] as const;
 
 /** What both the encoder and the decoder know in addition to the previous value. */
-export type Context = {
+export type DeltaContext = {
   /** Time since the previous snapshot, in ms. */
   readonly passed: number;
 };
 
 /** Writes values as deltas. Returns each value's kind, which is stored apart from its bytes because it rarely changes. */
-export function valueWriter() {
+export function createValueWriter() {
   const texts = new Map<string, number>();
 
   function writeText(value: string, to: ByteWriter): number {
@@ -53,7 +53,7 @@ export function valueWriter() {
     return kinds.text;
   }
 
-  return (before: Json, value: Json, { passed }: Context, to: ByteWriter): number => {
+  return (before: Json, value: Json, { passed }: DeltaContext, to: ByteWriter): number => {
     if (value === null) return kinds.null;
     if (typeof value === 'boolean') return value ? kinds.true : kinds.false;
     if (typeof value === 'string') return writeText(value, to);
@@ -70,7 +70,7 @@ function writeJson(value: Json, to: ByteWriter): number {
 function writeNumber(before: number, value: number, passed: number, to: ByteWriter): number {
   if (Number.isSafeInteger(value)) {
     const difference = value - wholeOf(before);
-    if (value > firstMoment && before > firstMoment && fits(difference - passed)) {
+    if (value > minTimestamp && before > minTimestamp && fits(difference - passed)) {
       to.signed(difference - passed);
       return kinds.moment;
     }
@@ -99,12 +99,12 @@ function scaledBefore(before: number, scale: number): number {
   return fits(scaled) ? scaled : 0;
 }
 
-/** Reads the output of `valueWriter`. @throws Error on an unknown kind */
-export function valueReader() {
+/** Reads the output of `createValueWriter`. @throws Error on an unknown kind */
+export function createValueReader() {
   const texts: string[] = [];
   const scaleOf = new Map<number, number>(scales);
 
-  return (kind: number, before: Json, { passed }: Context, from: ByteReader): Json => {
+  return (kind: number, before: Json, { passed }: DeltaContext, from: ByteReader): Json => {
     const was = typeof before === 'number' ? before : 0;
     const scale = scaleOf.get(kind);
     // This never yields negative zero, which JSON does not preserve either.

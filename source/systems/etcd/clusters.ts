@@ -1,11 +1,11 @@
 import { memberAt } from '../../base/members.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { type Cluster, firstOf, joined } from '../kit/clusters.ts';
+import { type Cluster, firstSortedName, mergeOverlappingGroups } from '../kit/clusters.ts';
 
 /** Groups members into clusters by their member lists. A member that no list mentions goes into the first cluster. */
 export function etcdClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.etcd ?? [];
-  const sets = joined(
+  const sets = mergeOverlappingGroups(
     nodes.flatMap(({ name, reading: { value } }) =>
       value?.roster == null
         ? []
@@ -23,10 +23,10 @@ export function etcdClusters(snapshot: Snapshot): readonly Cluster[] {
           ],
     ),
   );
-  if (sets.length < 2) return [{ name: firstOf(sets.flat()), snapshot }];
+  if (sets.length < 2) return [{ name: firstSortedName(sets.flat()), snapshot }];
   const placed = sets.flat();
   return sets.map((names, index) => ({
-    name: firstOf(names),
+    name: firstSortedName(names),
     snapshot: {
       ...snapshot,
       etcd: nodes.filter(({ name }) => names.includes(name) || (index === 0 && !placed.includes(name))),

@@ -1,38 +1,42 @@
 import type { Access } from '../../engine/types.ts';
 import {
-  connection,
+  buildConnectionString,
+  type ConnectionStringsBuilder,
+  connectionsOfSystem,
   credentialsOf,
   hostPort,
-  insideOf,
-  type Place,
-  reachable,
-  type Strings,
-  waysTo,
+  localAddressesOf,
+  type MemberAddress,
+  networkAddressesOf,
 } from '../kit/connection-parts.ts';
-import type { Connection } from '../kit/console-types.ts';
+import type { ConnectionString } from '../kit/console-types.ts';
 
-export const etcdConnections: Strings = (ways) => {
-  const members = waysTo('etcd', ways);
+export const etcdConnections: ConnectionStringsBuilder = (connections) => {
+  const members = connectionsOfSystem('etcd', connections);
   return {
-    here: variables('etcd', reachable(members), members),
-    inside: variables('in its network: etcd', insideOf(members, ways, 2_379), members),
+    here: variables('etcd', localAddressesOf(members), members),
+    inside: variables('in its network: etcd', networkAddressesOf(members, connections, 2_379), members),
   };
 };
 
 /** Builds the etcdctl environment variables. Other clients take the same endpoints and find the leader themselves. */
-function variables(title: string, places: readonly Place[], members: readonly Access[]): readonly Connection[] {
-  if (places.length === 0) return [];
+function variables(
+  title: string,
+  addresses: readonly MemberAddress[],
+  members: readonly Access[],
+): readonly ConnectionString[] {
+  if (addresses.length === 0) return [];
   const scheme = members.some(({ tls }) => tls) ? 'https' : 'http';
   const { username, password: secret } = credentialsOf(members);
-  const endpoints = places.map((place) => `${scheme}://${hostPort(place)}`).join(',');
+  const endpoints = addresses.map((address) => `${scheme}://${hostPort(address)}`).join(',');
   return [
-    connection(
+    buildConnectionString(
       title,
       ['etcdctl'],
       (password) => {
         const user =
-          secret === null ? '' : ` ETCDCTL_USER=${shellWord(username ?? 'root')}:${password(secret, shellWord)}`;
-        return `ETCDCTL_ENDPOINTS=${shellWord(endpoints)}${user}`;
+          secret === null ? '' : ` ETCDCTL_USER=${shellQuote(username ?? 'root')}:${password(secret, shellQuote)}`;
+        return `ETCDCTL_ENDPOINTS=${shellQuote(endpoints)}${user}`;
       },
       `Put it before the command in a shell.${scheme === 'https' ? tlsNote : ''}`,
     ),
@@ -43,5 +47,5 @@ const tlsNote =
   ' Add ETCDCTL_CACERT for a private CA, and ETCDCTL_CERT and ETCDCTL_KEY if etcd requires a client certificate.';
 
 /** Quotes text for a POSIX shell if necessary. */
-const shellWord = (text: string): string =>
+const shellQuote = (text: string): string =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;

@@ -1,27 +1,27 @@
 import type { Access, ContainerDetails } from '../../engine/types.ts';
-import { type SystemConsole, thenShell } from '../kit/actions/console.ts';
+import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { portInside } from '../kit/connection-parts.ts';
 
 export const etcdConsole: SystemConsole = {
   clients: ['etcdctl'],
-  command: (ground) => ({
-    ...thenShell(
+  command: (context) => ({
+    ...commandsThenShell(
       ['etcdctl --command-timeout=3s endpoint status --cluster -w table', 'etcdctl member list -w table'],
-      ground,
+      context,
     ),
-    env: etcdEnv(ground.access, ground.details),
+    env: etcdEnv(context.access, context.details),
     name: 'etcdctl',
   }),
 };
 
 function etcdEnv({ endpoint, credentials, tls }: Access, details: ContainerDetails): Readonly<Record<string, string>> {
   const port = portInside(endpoint, details, 2_379);
-  const shown = typeof tls === 'object' ? { ETCDCTL_CERT: tls.files.cert, ETCDCTL_KEY: tls.files.key } : {};
+  const clientCertEnv = typeof tls === 'object' ? { ETCDCTL_CERT: tls.files.cert, ETCDCTL_KEY: tls.files.key } : {};
   return {
     ETCDCTL_API: '3',
     ETCDCTL_ENDPOINTS: `${tls ? 'https' : 'http'}://127.0.0.1:${port}`,
     ...(tls ? { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: 'true' } : {}),
-    ...shown,
+    ...clientCertEnv,
     ...(credentials.password === null ? {} : { ETCDCTL_USER: `${credentials.username}:${credentials.password}` }),
   };
 }

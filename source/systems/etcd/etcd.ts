@@ -1,19 +1,19 @@
-import type { EtcdClaim } from '../../base/usage.ts';
+import type { EtcdProbeResult } from '../../base/usage.ts';
 import type { EtcdReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
-import { etcdChanges, etcdMeaning } from './changes.ts';
+import { etcdChanges, interpretEtcdFact } from './changes.ts';
 import { etcdClusters } from './clusters.ts';
 import type { EtcdFacts } from './doctor/examined.ts';
-import { etcdFigures } from './figures.ts';
-import { etcdFinding } from './find.ts';
-import { etcdHearsay, etcdPane } from './pane.ts';
+import { etcdMetrics } from './figures.ts';
+import { etcdDiscovery } from './find.ts';
+import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type QuorumState } from './rules.ts';
 
-type Etcd = { claims: { etcd: EtcdClaim }; report: EtcdReport; tells: QuorumState; examined: EtcdFacts };
+type Etcd = { claims: { etcd: EtcdProbeResult }; report: EtcdReport; tells: QuorumState; examined: EtcdFacts };
 
 export const etcd: System<Etcd> = {
   title: 'etcd',
-  find: etcdFinding,
+  find: etcdDiscovery,
   clusters: etcdClusters,
   judge: (snapshot) => {
     const judged = assessEtcd(snapshot);
@@ -22,15 +22,15 @@ export const etcd: System<Etcd> = {
   canLose: ({ quorum }) => quorum.canLose,
   leader: ({ leader }) => leader,
   changes: etcdChanges,
-  means: etcdMeaning,
+  means: interpretEtcdFact,
   status: async () => (await import('./status.ts')).status,
-  figures: etcdFigures,
+  figures: etcdMetrics,
   counters: ['raftIndex', 'appliedIndex'],
   pane: etcdPane,
-  hearsay: etcdHearsay,
+  hearsay: etcdPeerReports,
   probes: { etcd: async () => (await import('./ask/probe.ts')).openEtcdProbe },
-  keep: async (tell) => (await import('./ask/watch.ts')).attendEtcd(tell),
-  clock: async (ways, tell) => (await import('./ask/watch.ts')).watchEtcd(ways, tell),
+  keep: async (emit) => (await import('./ask/watch.ts')).watchEtcdOnDemand(emit),
+  clock: async (connections, emit) => (await import('./ask/watch.ts')).watchEtcd(connections, emit),
   writes: {
     role: 'leader',
     ledger: async () => (await import('./drills/ledger.ts')).openEtcdStore,
@@ -41,7 +41,7 @@ export const etcd: System<Etcd> = {
   doctor: async () => (await import('./doctor/doctor.ts')).examination,
   requests: {
     'etcd-move-leader': {
-      does: (who) => `Moves the leadership of etcd away from ${who}.`,
+      does: (member) => `Moves the leadership of etcd away from ${member}.`,
       handsOver: true,
       run: async (_, { access }) => (await import('./actions/move-leader.ts')).moveEtcdLeader({ access, to: null }),
     },

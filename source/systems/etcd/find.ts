@@ -1,16 +1,16 @@
-import { option } from '../find/command.ts';
-import { absolute, firstOf, type MemberConfig, parseYaml, textAt } from '../find/config.ts';
-import { type Finding, nobody } from '../find/finding.ts';
+import { optionValue } from '../find/command.ts';
+import { type MemberConfig, onlyAbsolutePath, parseYaml, readFirstExisting, textAt } from '../find/config.ts';
+import { type Discovery, noCredentials } from '../find/finding.ts';
 import { portOf } from '../find/ports.ts';
 
-const asksForCertificate = (word: string): boolean => /^--?client-cert-auth(=true)?$/.test(word);
+const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);
 
 const tlsSetting = ({ args, env, file }: MemberConfig, name: string): string | null =>
-  option(args, name) ??
+  optionValue(args, name) ??
   env[`ETCD_${name.toUpperCase().replaceAll('-', '_')}`] ??
   textAt(file, 'client-transport-security', name);
 
-export const etcdFinding: Finding = {
+export const etcdDiscovery: Discovery = {
   runs: ({ program }) => program === 'etcd',
   words: ['etcd'],
   shows: ({ env }) => env.ETCD_NAME !== undefined && env.ETCD_INITIAL_CLUSTER !== undefined,
@@ -18,14 +18,16 @@ export const etcdFinding: Finding = {
 
   readsEnvironment: true,
   file: async ({ args, env }, read) =>
-    parseYaml(await firstOf(absolute(option(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read)),
+    parseYaml(
+      await readFirstExisting(onlyAbsolutePath(optionValue(args, 'config-file') ?? env.ETCD_CONFIG_FILE), read),
+    ),
   names({ args, env, file }) {
     const advertised =
-      option(args, 'advertise-client-urls') ??
+      optionValue(args, 'advertise-client-urls') ??
       env.ETCD_ADVERTISE_CLIENT_URLS ??
       textAt(file, 'advertise-client-urls') ??
       '';
-    const name = option(args, 'name') ?? env.ETCD_NAME ?? textAt(file, 'name');
+    const name = optionValue(args, 'name') ?? env.ETCD_NAME ?? textAt(file, 'name');
     return [name, ...advertised.split(',').map((url) => URL.parse(url.trim())?.hostname ?? null)];
   },
   port: 2379,
@@ -34,11 +36,11 @@ export const etcdFinding: Finding = {
     const at = (name: string) => tlsSetting(config, name);
     // A trusted CA file alone also makes etcd require client certificates (client/pkg/transport/listener.go,
     // ServerConfig).
-    const isAsked =
+    const requiresClientCert =
       at('trusted-ca-file') !== null ||
-      args.some(asksForCertificate) ||
+      args.some(isClientCertAuthFlag) ||
       at('client-cert-auth')?.toLowerCase() === 'true';
-    return { own: isAsked ? { cert: at('cert-file'), key: at('key-file') } : null, postgres: null };
+    return { own: requiresClientCert ? { cert: at('cert-file'), key: at('key-file') } : null, postgres: null };
   },
   async serverFiles(config) {
     const cert = tlsSetting(config, 'cert-file');
@@ -51,19 +53,19 @@ export const etcdFinding: Finding = {
   },
   door({ args, env, file }) {
     const listen =
-      option(args, 'listen-client-urls') ?? env.ETCD_LISTEN_CLIENT_URLS ?? textAt(file, 'listen-client-urls');
+      optionValue(args, 'listen-client-urls') ?? env.ETCD_LISTEN_CLIENT_URLS ?? textAt(file, 'listen-client-urls');
     const urls = (listen ?? '').split(',').map((text) => text.trim());
     // Prefer a non-loopback URL, because we cannot reach the container's loopback address.
     const url = urls.find((text) => !/\/\/(127\.|localhost)/.test(text)) ?? urls[0] ?? '';
     const [name, ...rest] = (env.ETCDCTL_USER ?? '').split(':');
     const joined = rest.length > 0 ? rest.join(':') : null;
     const password = env.ETCD_ROOT_PASSWORD ?? joined ?? env.ETCDCTL_PASSWORD ?? null;
-    const credentials = password === null ? nobody : { username: name || 'root', password };
+    const credentials = password === null ? noCredentials : { username: name || 'root', password };
     const tls = url.startsWith('https:');
     const tlsPort = tls ? null : portOf(urls.find((text) => text.startsWith('https:')));
     return { port: portOf(url), tls, ...(tlsPort === null ? {} : { tlsPort }), credentials };
   },
   // etcd requires no client certificate or password by default. ETCD_ROOT_PASSWORD is used by the Bitnami image.
   trusts: ({ argv, env }) =>
-    !argv.some(asksForCertificate) && env.ETCD_CLIENT_CERT_AUTH !== 'true' && (env.ETCD_ROOT_PASSWORD ?? '') === '',
+    !argv.some(isClientCertAuthFlag) && env.ETCD_CLIENT_CERT_AUTH !== 'true' && (env.ETCD_ROOT_PASSWORD ?? '') === '',
 };

@@ -1,6 +1,6 @@
 import type { Leadership } from '../kit/actions/operations.ts';
-import { untilBack } from '../kit/actions/operations.ts';
-import type { Seen } from '../kit/types.ts';
+import { describeDowntimeEnd } from '../kit/actions/operations.ts';
+import type { StackState } from '../kit/types.ts';
 
 export const etcdLeadership: Leadership = {
   leader: ({ etcd }) => etcd?.leader ?? null,
@@ -11,7 +11,7 @@ export const etcdLeadership: Leadership = {
   stops: (leader, { away, heir }) =>
     heir
       ? `${leader} leads etcd: another is elected within about a second; none is needed when leadership is moved before the ${away.verb}.`
-      : `${leader} leads etcd and nobody can take over: etcd takes no writes ${untilBack(away)}.`,
+      : `${leader} leads etcd and nobody can take over: etcd takes no writes ${describeDowntimeEnd(away)}.`,
   handsOver: 'leads etcd and hands over first: nobody notices.',
   literal: ({ candidate }, seen) => [
     `POST /v3/maintenance/transfer-leadership ${JSON.stringify({ targetID: idOf(candidate, seen) })}   # ${candidate}`,
@@ -23,7 +23,7 @@ export const etcdLeadership: Leadership = {
 };
 
 /** Returns a member's id in the decimal form that etcd's API expects. */
-function idOf(name: string, { snapshot }: Seen): string {
+function idOf(name: string, { snapshot }: StackState): string {
   const id = snapshot.etcd?.find((member) => member.name === name)?.reading.value?.memberId;
   return id === undefined ? name : BigInt(`0x${id}`).toString();
 }

@@ -1,7 +1,7 @@
 import { list } from '../../base/format.ts';
-import { type Leaving, redundancy } from '../kit/actions/leaving.ts';
+import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/leaving.ts';
 
-export const etcdLeaving: Leaving = {
+export const etcdScaleDown: ScaleDownRules = {
   /** Stopped members still count, so the remaining ones must be a majority of all, or the systems that use etcd fail. */
   obstacle({ seen: { report }, stays, needed }) {
     const { etcd } = report;
@@ -12,5 +12,5 @@ export const etcdLeaving: Leaving = {
     const left = stay.length === 0 ? 'none stays' : `only ${list(stay)} ${stay.length === 1 ? 'stays' : 'stay'}`;
     return `etcd works with ${etcd.quorum.needed} of its ${etcd.quorum.size} members, and ${left}: take the others out of it first (etcdctl member remove ID)`;
   },
-  effects: (_seen, sizes) => redundancy('etcd', sizes),
+  effects: (_seen, sizes) => redundancyWarnings('etcd', sizes),
 };

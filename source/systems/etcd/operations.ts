@@ -1,13 +1,13 @@
-import { goesOn, type Operations } from '../kit/actions/operations.ts';
+import { describeToleratedLoss, type Operations } from '../kit/actions/operations.ts';
 import { etcdActions } from './actions/actions.ts';
 import { etcdConnections } from './connections.ts';
 import { etcdConsole } from './console.ts';
 import { etcdLeadership } from './leadership.ts';
-import { etcdLeaving } from './leaving.ts';
+import { etcdScaleDown } from './leaving.ts';
 
 export const operations: Operations = {
   actions: { below: etcdActions },
-  spares: (names, away) => goesOn(names, 'etcd keeps its quorum and its leader', away),
+  spares: (names, away) => describeToleratedLoss(names, 'etcd keeps its quorum and its leader', away),
   breaks(left, { passing }, { report }) {
     const { size, needed } = report.etcd?.quorum ?? { size: 0, needed: 0 };
     if (left >= needed) return null;
@@ -15,7 +15,7 @@ export const operations: Operations = {
     return `${lost}${passing ? ' meanwhile' : ''}`;
   },
   leadership: etcdLeadership,
-  leaving: etcdLeaving,
+  leaving: etcdScaleDown,
   console: etcdConsole,
   connections: etcdConnections,
 };

@@ -1,11 +1,18 @@
 import { bytes, count } from '../../base/format.ts';
 import { memberAt } from '../../base/members.ts';
 import type { EtcdRow } from '../../stack/report.ts';
-import { keep } from '../../text/filter.ts';
+import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
-import { type Hearsay, latencyColumn, memberColumn, memberTable, type Says, type SystemPane } from '../kit/pane.ts';
+import { sanitizeText } from '../../text/text.ts';
+import {
+  latencyColumn,
+  memberColumn,
+  memberTable,
+  type PeerReport,
+  type PeerReports,
+  type SystemPane,
+} from '../kit/pane.ts';
 
 export const etcdPane: SystemPane = {
   title: 'etcd',
@@ -16,7 +23,7 @@ export const etcdPane: SystemPane = {
     const etcd = view.report.etcd;
     if (etcd === null) return { level: 'ok', facts: [], sections: [], empty: 'no etcd in this stack' };
     const { quorum } = etcd;
-    const rows = keep(options.filter, etcd.members, (row) => `${row.name} ${roleOf(row)} ${row.container}`);
+    const rows = applyFilter(options.filter, etcd.members, (row) => `${row.name} ${roleOf(row)} ${row.container}`);
     return {
       level: etcd.verdict,
       facts: [
@@ -26,7 +33,7 @@ export const etcdPane: SystemPane = {
             : `no quorum, ${quorum.healthy}/${quorum.size}`,
           quorum.healthy >= quorum.needed ? 'plain' : 'bad',
         ),
-        span(etcd.leader === null ? 'no leader' : `leader ${clean(etcd.leader)}`),
+        span(etcd.leader === null ? 'no leader' : `leader ${sanitizeText(etcd.leader)}`),
         etcd.term === null ? null : span(`term ${etcd.term}`),
       ].filter((fact) => fact !== null),
       sections: [memberTable('etcd', { columns, rows }, view, options)],
@@ -54,7 +61,7 @@ const columns: readonly Column<EtcdRow>[] = [
     kind: 'figure',
     width: 7,
     keep: 20,
-    cell: (row) => clean(row.version ?? '–'),
+    cell: (row) => sanitizeText(row.version ?? '–'),
     sort: (row) => row.version,
   },
   {
@@ -63,7 +70,7 @@ const columns: readonly Column<EtcdRow>[] = [
     kind: 'figure',
     width: 7,
     keep: 30,
-    cell: (row) => (row.alarms.length === 0 ? span('–', 'faint') : span(clean(row.alarms.join(' ')), 'bad')),
+    cell: (row) => (row.alarms.length === 0 ? span('–', 'faint') : span(sanitizeText(row.alarms.join(' ')), 'bad')),
     sort: (row) => row.alarms.join(' '),
   },
   {
@@ -105,17 +112,17 @@ const columns: readonly Column<EtcdRow>[] = [
   latencyColumn(),
 ];
 
-export const etcdHearsay: Hearsay = ({ etcd }, self) => {
+export const etcdPeerReports: PeerReports = ({ etcd }, self) => {
   const own = etcd?.find((row) => row.name === self)?.reading.value?.memberId;
   return (etcd ?? [])
     .filter((row) => row.name !== self && row.reading.value !== null)
-    .map((row): Says => {
-      const claim = row.reading.value;
-      const peer = claim?.roster?.find(
+    .map((row): PeerReport => {
+      const status = row.reading.value;
+      const peer = status?.roster?.find(
         (entry) => entry.memberId === own || memberAt(etcd ?? [], entry.name)?.name === self,
       );
       const id = own ?? peer?.memberId;
-      const leads = claim?.leaderId !== null && claim?.leaderId === id ? 'leader' : 'not the leader';
+      const leads = status?.leaderId !== null && status?.leaderId === id ? 'leader' : 'not the leader';
       return [
         row.name,
         `${leads}${peer === undefined ? ', not in its member list' : peer.learner ? ', learner' : ', voter'}`,

@@ -1,9 +1,9 @@
 import * as format from '../../base/format.ts';
 import type { EtcdReport } from '../../stack/report.ts';
-import { cell, right } from '../../text/plain-table.ts';
-import { nameCell, note, now, rtt, type StatusPart } from '../kit/status.ts';
+import { cell, rightCell } from '../../text/plain-table.ts';
+import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
-export const status: StatusPart<EtcdReport> = {
+export const status: StatusTableSpec<EtcdReport> = {
   facts(report) {
     const { healthy, size, needed } = report.quorum;
     return [
@@ -12,14 +12,14 @@ export const status: StatusPart<EtcdReport> = {
       `term ${report.term ?? '?'}`,
     ];
   },
-  columns: ['MEMBER', 'ROLE', right('RAFT'), right('LAG'), right('DB'), right('RTT'), 'NOTE'],
+  columns: ['MEMBER', 'ROLE', rightCell('RAFT'), rightCell('LAG'), rightCell('DB'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, row.leader),
-    cell(now(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.none),
-    right(format.count(now(row, row.raftIndex))),
-    right(format.count(now(row, row.lag))),
-    right(format.bytes(now(row, row.dbBytes))),
-    right(rtt(now(row, row.latencyMs))),
-    note(row, ...row.alarms),
+    cell(valueIfCurrent(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.none),
+    rightCell(format.count(valueIfCurrent(row, row.raftIndex))),
+    rightCell(format.count(valueIfCurrent(row, row.lag))),
+    rightCell(format.bytes(valueIfCurrent(row, row.dbBytes))),
+    rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
+    noteCell(row, ...row.alarms),
   ],
 };

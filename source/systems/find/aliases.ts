@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { type Member, type System, withoutHost } from '../../base/topology.ts';
-import { isEvery } from '../../engine/machine.ts';
+import { type Member, type SystemName, withoutHost } from '../../base/topology.ts';
+import { isWildcardAddress } from '../../engine/machine.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { systems } from '../systems.ts';
 import type { MemberConfig } from './config.ts';
@@ -14,7 +14,7 @@ export const isLoopback = (alias: string): boolean => loopback.test(alias);
  * addresses include the port. `machine` holds the addresses of the host that runs the engine.
  */
 export function aliasesOf(
-  system: System,
+  system: SystemName,
   { container, hostname, networks, ports }: ContainerDetails,
   config: MemberConfig,
   machine: readonly string[] = [],
@@ -23,7 +23,7 @@ export function aliasesOf(
   const published = ports.flatMap(({ hostPort, hostIp }) =>
     hostPort === null
       ? []
-      : (hostIp === null || isEvery(hostIp) ? machine : [hostIp]).map((host) => withPort(host, hostPort)),
+      : (hostIp === null || isWildcardAddress(hostIp) ? machine : [hostIp]).map((host) => withPort(host, hostPort)),
   );
   const names = [
     container.service,
@@ -39,7 +39,7 @@ export function aliasesOf(
 }
 
 /** The port that a member listens on, and whether it shares its network namespace with other members. */
-export type Place = {
+export type MemberNetworkPlacement = {
   readonly port: number | null;
   readonly shared: boolean;
   /** The loopback addresses at which others reach the member, if known. They are kept as aliases, with the port. */
@@ -50,26 +50,32 @@ export type Place = {
  * Makes aliases unique within a system. An alias that two members have in common, as in a shared network namespace, is
  * qualified with the port. So are loopback addresses, which are dropped for members that are not reached through them.
  */
-export function distinct(members: readonly Member[], placeOf: (member: Member) => Place): Member[] {
+export function disambiguateAliases(
+  members: readonly Member[],
+  placementOf: (member: Member) => MemberNetworkPlacement,
+): Member[] {
   const withPorts = (member: Member, aliases: readonly string[], isShared: (alias: string) => boolean) => {
-    const { port } = placeOf(member);
+    const { port } = placementOf(member);
     return aliases.flatMap((alias) =>
       !isShared(alias) ? alias : port === null || hasPort(alias) ? [] : withPort(alias, port),
     );
   };
   const first = members.map((member) => {
-    const { shared, port, loopbacks = shared ? ['127.0.0.1', 'localhost'] : [] } = placeOf(member);
+    const { shared, port, loopbacks = shared ? ['127.0.0.1', 'localhost'] : [] } = placementOf(member);
     const own = member.aliases.filter((alias) => !loopback.test(alias));
-    const near = port === null ? [] : loopbacks.map((host) => withPort(host, port));
-    return { ...member, aliases: [...new Set([...own, ...near])] };
+    const loopbackAliases = port === null ? [] : loopbacks.map((host) => withPort(host, port));
+    return { ...member, aliases: [...new Set([...own, ...loopbackAliases])] };
   });
   const ambiguous = ambiguousAmong(first);
   const second = first.map((member) => ({
     ...member,
     aliases: [...new Set(withPorts(member, member.aliases, (alias) => ambiguous(member, alias)))],
   }));
-  const still = ambiguousAmong(second);
-  return second.map((member) => ({ ...member, aliases: member.aliases.filter((alias) => !still(member, alias)) }));
+  const isStillAmbiguous = ambiguousAmong(second);
+  return second.map((member) => ({
+    ...member,
+    aliases: member.aliases.filter((alias) => !isStillAmbiguous(member, alias)),
+  }));
 }
 
 const hasPort = (alias: string): boolean => isIP(alias) === 0 && /:\d+$/.test(alias);

@@ -4,7 +4,7 @@ import type { ContainerDetails } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
 
 /** The containers of one stack, each with its role. */
-export type Group = {
+export type ContainerGroup = {
   readonly name: string;
   readonly containers: readonly { readonly details: ContainerDetails; readonly role: ContainerRole }[];
 };
@@ -17,41 +17,42 @@ const ownProject = 'paws';
  * stack, then by name. Containers without a project also form a group. A group with no members is only chosen on
  * request.
  */
-export function chooseStack(all: readonly ContainerDetails[], project: string | null): Group {
+export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
   const groups = groupsOf(all.filter(({ labels }) => !isOneOff(labels)));
   if (project !== null) return groups.find(({ name }) => name === project) ?? { name: project, containers: [] };
-  const rank = (group: Group) => (group.name === ownProject ? 0 : 1);
+  const rank = (group: ContainerGroup) => (group.name === ownProject ? 0 : 1);
   const [best] = groups
     .filter((group) => membersIn(group) > 0)
     .sort((a, b) => membersIn(b) - membersIn(a) || rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
   return best ?? { name: '', containers: [] };
 }
 
-function membersIn({ containers }: Group): number {
+function membersIn({ containers }: ContainerGroup): number {
   return containers.filter(({ role }) => role !== null && role !== 'backend').length;
 }
 
-function groupsOf(all: readonly ContainerDetails[]): Group[] {
+function groupsOf(all: readonly ContainerDetails[]): ContainerGroup[] {
   const known = all.map((details) => ({ details, role: recognise(details) }));
   const byProject = Map.groupBy(known, ({ details }) => details.container.project);
   const loose = byProject.get(null) ?? [];
   byProject.delete(null);
   const projects = [...byProject].map(([name, containers]) => ({ name: name ?? '', containers }));
   // This group goes last: it is named after its network, so it can have the same name as a real project.
-  return loose.length === 0 ? projects : [...projects, looseGroup(loose)];
+  return loose.length === 0 ? projects : [...projects, groupWithoutProject(loose)];
 }
 
 /** Groups the members without a project and the containers on their custom networks, named after the main network. */
-function looseGroup(containers: Group['containers']): Group {
+function groupWithoutProject(containers: ContainerGroup['containers']): ContainerGroup {
   const networks = new Map<string, number>();
   for (const { details, role } of containers) {
     if (role === null) continue;
-    for (const { name } of details.networks) if (!shared.has(name)) networks.set(name, (networks.get(name) ?? 0) + 1);
+    for (const { name } of details.networks)
+      if (!defaultNetworks.has(name)) networks.set(name, (networks.get(name) ?? 0) + 1);
   }
   const [name = 'containers'] = [...networks].sort((a, b) => b[1] - a[1])[0] ?? [];
-  const near = ({ details }: Group['containers'][number]) =>
+  const sharesNetwork = ({ details }: ContainerGroup['containers'][number]) =>
     details.networks.some((network) => networks.has(network.name));
-  return { name, containers: containers.filter((entry) => entry.role !== null || near(entry)) };
+  return { name, containers: containers.filter((entry) => entry.role !== null || sharesNetwork(entry)) };
 }
 /** Default networks, which do not indicate that containers belong together. */
-const shared = new Set(['bridge', 'host', 'none', 'podman', 'default']);
+const defaultNetworks = new Set(['bridge', 'host', 'none', 'podman', 'default']);

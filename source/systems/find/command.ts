@@ -1,9 +1,12 @@
 import { posix } from 'node:path';
 
-export type Command = { readonly program: string; readonly path: string; readonly args: readonly string[] };
+export type ProgramCommand = { readonly program: string; readonly path: string; readonly args: readonly string[] };
 
 /** Removes a `.py` or `.sh` extension from the program name. */
-export const bare = (command: Command): Command => ({ ...command, program: command.program.replace(/\.(py|sh)$/, '') });
+export const withoutScriptExtension = (command: ProgramCommand): ProgramCommand => ({
+  ...command,
+  program: command.program.replace(/\.(py|sh)$/, ''),
+});
 
 /** Wrapper programs that only start another program, each with its options that take a value. */
 const wrappers: Readonly<Record<string, readonly string[]>> = {
@@ -34,17 +37,17 @@ const interpreters = /^(python[\d.]*|perl|ruby)$/;
  * expanding variables from the container's environment. An entrypoint script counts as one command and its arguments as
  * another, because such scripts conventionally end in `exec "$@"`.
  */
-export function commandsOf(argv: readonly string[], env: Readonly<Record<string, string>>): Command[] {
-  const words = unwrap(argv);
-  const path = words[0];
+export function commandsOf(argv: readonly string[], env: Readonly<Record<string, string>>): ProgramCommand[] {
+  const tokens = unwrap(argv);
+  const path = tokens[0];
   if (path === undefined) return [];
   const program = posix.basename(path);
-  const args = words.slice(1);
+  const args = tokens.slice(1);
   if (shells.has(program)) {
-    const at = args.findIndex((word) => /^-[a-z]*c$/.test(word));
+    const at = args.findIndex((arg) => /^-[a-z]*c$/.test(arg));
     const script = args[at + 1];
     if (at !== -1 && script !== undefined)
-      return simpleCommands(script, env).flatMap((words) => commandsOf(words, env));
+      return simpleCommands(script, env).flatMap((tokens) => commandsOf(tokens, env));
     return commandsOf(withoutOptions(args), env);
   }
   if (interpreters.test(program)) {
@@ -57,10 +60,10 @@ export function commandsOf(argv: readonly string[], env: Readonly<Record<string,
 }
 
 /** Returns the value of `--name value`, `--name=value` or `-name=value`; the last one wins. Null if it is not given. */
-export function option(args: readonly string[], name: string): string | null {
+export function optionValue(args: readonly string[], name: string): string | null {
   let found: string | null = null;
-  args.forEach((word, at) => {
-    const match = /^--?([^=]+)(?:=(.*))?$/s.exec(word);
+  args.forEach((arg, at) => {
+    const match = /^--?([^=]+)(?:=(.*))?$/s.exec(arg);
     if (match?.[1] === name) found = match[2] ?? args[at + 1] ?? null;
   });
   return found;
@@ -79,13 +82,13 @@ function unwrap(argv: readonly string[]): readonly string[] {
 }
 
 function withoutOptions(args: readonly string[]): readonly string[] {
-  const at = args.findIndex((word) => !word.startsWith('-'));
+  const at = args.findIndex((arg) => !arg.startsWith('-'));
   return at === -1 ? [] : args.slice(at);
 }
 
 /** Expands `$NAME`, `${NAME}` and `${NAME:-default}`. An unknown variable without a default is left as it is. */
-function expand(word: string, env: Readonly<Record<string, string>>): string {
-  return word.replace(
+function expand(arg: string, env: Readonly<Record<string, string>>): string {
+  return arg.replace(
     /\$(?:(\w+)|\{(\w+)(?::?-([^}]*))?\})/g,
     (whole, plain: string | undefined, braced: string | undefined, fallback: string | undefined) =>
       env[plain ?? braced ?? ''] || fallback || whole,
@@ -100,24 +103,24 @@ function simpleCommands(script: string, given: Readonly<Record<string, string>>)
   const env = { ...given };
   const token =
     /\\\n|#[^\n]*(?=\n|$)|(\n|;+|&&|\|\||[|&])|((?:"(?:\\.|[^"\\])*"|'[^']*'|\$\([^()]*\)|\\.|[^\s;&|"'\\])+)|\s/gs;
-  for (const [, separator, word] of script.matchAll(token)) {
+  for (const [, separator, arg] of script.matchAll(token)) {
     const current = commands.at(-1) as string[];
     if (separator !== undefined) {
       for (const [, name = '', value = ''] of assignmentsIn(current)) env[name] = value;
       commands.push([]);
-    } else if (word !== undefined && !(current.length === 0 && keywords.has(word))) current.push(unquote(word, env));
+    } else if (arg !== undefined && !(current.length === 0 && keywords.has(arg))) current.push(unquote(arg, env));
   }
-  return commands.filter((words) => words.length > 0);
+  return commands.filter((tokens) => tokens.length > 0);
 }
 
 /** Returns the assignments of a command that only sets variables: `NAME=value` or `export NAME=value`. */
-function assignmentsIn(words: readonly string[]): readonly RegExpExecArray[] {
-  const found = (words[0] === 'export' ? words.slice(1) : words).map((word) => /^(\w+)=(.*)$/s.exec(word));
+function assignmentsIn(tokens: readonly string[]): readonly RegExpExecArray[] {
+  const found = (tokens[0] === 'export' ? tokens.slice(1) : tokens).map((arg) => /^(\w+)=(.*)$/s.exec(arg));
   return found.every((match) => match !== null) ? found : [];
 }
 
-function unquote(word: string, env: Readonly<Record<string, string>>): string {
-  return word.replace(/"((?:\\.|[^"\\])*)"|'([^']*)'|\\(.)|[^"'\\]+/gs, (whole, double, single, escaped) => {
+function unquote(arg: string, env: Readonly<Record<string, string>>): string {
+  return arg.replace(/"((?:\\.|[^"\\])*)"|'([^']*)'|\\(.)|[^"'\\]+/gs, (whole, double, single, escaped) => {
     if (single !== undefined) return single as string;
     if (escaped !== undefined) return escaped as string;
     return expand(double === undefined ? whole : (double as string).replace(/\\(["$`\\])/g, '$1'), env);

@@ -3,10 +3,10 @@ import { StackError } from '../../base/errors.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
 import { environmentOf } from '../../engine/processes.ts';
 import type { Certificate, ContainerDetails, Engine } from '../../engine/types.ts';
-import { bare, commandsOf } from './command.ts';
-import { onceEachStart } from './each-start.ts';
-import type { CertificateFiles, Finding } from './finding.ts';
-import type { Servers } from './server-trust.ts';
+import { commandsOf, withoutScriptExtension } from './command.ts';
+import { cachePerContainerStart } from './each-start.ts';
+import type { CertificateFiles, Discovery } from './finding.ts';
+import type { ServerTrust } from './server-trust.ts';
 
 /** A member's configuration, from every source that can be read from outside. Contains secrets. */
 export type MemberConfig = {
@@ -18,7 +18,7 @@ export type MemberConfig = {
   readonly file: Readonly<Record<string, unknown>> | null;
   /** Certificates from the member's configuration that we can present as client certificates. */
   readonly certificates?: Readonly<Partial<Record<'own' | 'postgres', Certificate>>>;
-  readonly servers?: Servers;
+  readonly servers?: ServerTrust;
   /** The listening ports in the container; absent if the configuration specifies the port. */
   readonly listening?: readonly number[];
 };
@@ -30,18 +30,18 @@ export type ReadFile = {
   list?(path: string): Promise<readonly string[]>;
 };
 
-type Configs = ReturnType<typeof onceEachStart<MemberConfig, [Finding]>>;
+type Configs = ReturnType<typeof cachePerContainerStart<MemberConfig, [Discovery]>>;
 /** One cache per system, because a container may run several systems. */
-const configs = new Map<Finding, Configs>();
+const configs = new Map<Discovery, Configs>();
 
 /**
  * Reads a member's configuration. The result is cached per container start, once the container is a few seconds old. A
  * missing file counts as not configured. If the engine does not respond, this rejects and the next call retries.
  */
-export function memberConfig(engine: Engine, details: ContainerDetails, finding: Finding): Promise<MemberConfig> {
-  const known = configs.get(finding) ?? onceEachStart(load);
-  configs.set(finding, known);
-  return known.read(engine, details, finding);
+export function memberConfig(engine: Engine, details: ContainerDetails, discovery: Discovery): Promise<MemberConfig> {
+  const known = configs.get(discovery) ?? cachePerContainerStart(load);
+  configs.set(discovery, known);
+  return known.read(engine, details, discovery);
 }
 
 /** Drops the cached configuration of containers that no longer exist. */
@@ -50,57 +50,58 @@ export function forgetConfigs(engine: Engine, details: readonly ContainerDetails
 }
 
 /** Returns the configuration from the arguments and environment alone, for when the engine cannot be queried. */
-export function outerConfig(details: Startable, finding: Finding): MemberConfig {
-  return { args: argsOf(finding, details, details.env), env: details.env, file: null };
+export function configWithoutFiles(details: Startable, discovery: Discovery): MemberConfig {
+  return { args: argsOf(discovery, details, details.env), env: details.env, file: null };
 }
 
 /** Creates a catch handler that returns a fallback for a `StackError` and rethrows anything else, which is a bug. */
-export const unlessTold =
-  <T>(instead: T) =>
+export const fallbackOnStackError =
+  <T>(fallback: T) =>
   (error: unknown): T => {
-    if (error instanceof StackError) return instead;
+    if (error instanceof StackError) return fallback;
     throw error;
   };
 
-async function load(engine: Engine, details: ContainerDetails, finding: Finding): Promise<MemberConfig> {
+async function load(engine: Engine, details: ContainerDetails, discovery: Discovery): Promise<MemberConfig> {
   const named = JSON.stringify([details.argv, details.env, details.processes]);
   // A file on tmpfs, such as one generated at startup, can only be read from inside the container.
   const read: ReadFile = async (path) =>
-    (await engine.readFile(details.container.id, path).catch(unlessRefused)) ??
+    (await engine.readFile(details.container.id, path).catch(nullIfRejected)) ??
     (details.pid !== null && (named.includes(path) || named.includes(`"${posix.dirname(path)}"`))
-      ? runInside(engine, details.container.id, ['cat', path]).catch(unlessRefused)
+      ? runInside(engine, details.container.id, ['cat', path]).catch(nullIfRejected)
       : null);
   read.list = async (path) => {
-    const names = (await engine.listFolder?.(details.container.id, path).catch(unlessRefused)) ?? [];
+    const names = (await engine.listFolder?.(details.container.id, path).catch(nullIfRejected)) ?? [];
     if (names.length > 0 || details.pid === null) return names;
-    return (await runInside(engine, details.container.id, ['ls', `${path}/`]).catch(unlessRefused))?.split('\n') ?? [];
+    return (await runInside(engine, details.container.id, ['ls', `${path}/`]).catch(nullIfRejected))?.split('\n') ?? [];
   };
-  const configured = await configFrom(details.env, details, finding, read);
-  const env = isToldAll(configured, details, finding)
+  const configured = await configFrom(details.env, details, discovery, read);
+  const env = canSkipProcessEnv(configured, details, discovery)
     ? null
-    : await ownEnvironment(engine, details, finding).catch(unlessRefused);
-  const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, finding, read);
+    : await readProcessEnv(engine, details, discovery).catch(nullIfRejected);
+  const config = env === null ? configured : await configFrom({ ...details.env, ...env }, details, discovery, read);
   const { container, pid } = details;
   // Listing ports can require an exec in the container. Skip it if the shipped stack publishes the default port.
-  const isUsual = isShipped(details.labels) && details.ports.some((one) => one.port === finding.port && one.hostPort);
-  const isAsked = pid !== null && !isUsual && finding.door(config)?.port === null;
-  const listening = isAsked
-    ? { listening: (await engine.listening({ id: container.id, pid }).catch(unlessRefused)) ?? [] }
+  const isShippedDefaultPort =
+    isShipped(details.labels) && details.ports.some((one) => one.port === discovery.port && one.hostPort);
+  const needsPortLookup = pid !== null && !isShippedDefaultPort && discovery.door(config)?.port === null;
+  const listening = needsPortLookup
+    ? { listening: (await engine.listening({ id: container.id, pid }).catch(nullIfRejected)) ?? [] }
     : {};
-  const { own = null, postgres = null } = finding.certificates?.(config) ?? {};
+  const { own = null, postgres = null } = discovery.certificates?.(config) ?? {};
   const certificates = {
     ...(await certificateIn('own', own, read)),
     ...(await certificateIn('postgres', postgres, read)),
   };
   // The shipped stack has no TLS, and each file costs the engine some 45 ms.
-  const files = isShipped(details.labels) ? undefined : await finding.serverFiles?.(config, read);
+  const files = isShipped(details.labels) ? undefined : await discovery.serverFiles?.(config, read);
   const servers =
-    files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServers(files, read) };
+    files === undefined ? {} : { servers: await (await import('./server-trust.ts')).readServerTrust(files, read) };
   return { ...config, ...listening, ...servers, ...(Object.keys(certificates).length > 0 ? { certificates } : {}) };
 }
 
 async function certificateIn(
-  whose: 'own' | 'postgres',
+  portKind: 'own' | 'postgres',
   files: CertificateFiles | null,
   read: ReadFile,
 ): Promise<MemberConfig['certificates']> {
@@ -110,13 +111,13 @@ async function certificateIn(
   const texts = await Promise.all([read(cert), read(key)]);
   return texts[0] === null || texts[1] === null
     ? {}
-    : { [whose]: { cert: texts[0], key: texts[1], files: { cert, key } } };
+    : { [portKind]: { cert: texts[0], key: texts[1], files: { cert, key } } };
 }
 
 async function configFrom(
   given: Readonly<Record<string, string>>,
   details: ContainerDetails,
-  finding: Finding,
+  discovery: Discovery,
   read: ReadFile,
 ): Promise<MemberConfig> {
   const env: Record<string, string> = { ...given };
@@ -126,26 +127,30 @@ async function configFrom(
     const content = await read(path);
     if (content !== null) env[plain] = content.trim();
   }
-  const args = await Promise.all(argsOf(finding, details, env).map((word) => withSecrets(word, read)));
-  return { args, env, file: await finding.file({ args, env }, read) };
+  const args = await Promise.all(argsOf(discovery, details, env).map((arg) => withSecrets(arg, read)));
+  return { args, env, file: await discovery.file({ args, env }, read) };
 }
 
 /** Whether we can skip reading the process's environment, to which an entrypoint may have added variables. */
-const isToldAll = (config: MemberConfig, { argv, labels, pid }: ContainerDetails, finding: Finding): boolean =>
-  finding.readsEnvironment !== true ||
+const canSkipProcessEnv = (
+  config: MemberConfig,
+  { argv, labels, pid }: ContainerDetails,
+  discovery: Discovery,
+): boolean =>
+  discovery.readsEnvironment !== true ||
   pid === null ||
   isShipped(labels) ||
-  finding.runs(bare(commandsOf(argv, config.env)[0] ?? nothing)) ||
-  (finding.door(config)?.port !== null && finding.postgres?.(config).credentials.password !== null);
-const nothing = { program: '', path: '', args: [] };
+  discovery.runs(withoutScriptExtension(commandsOf(argv, config.env)[0] ?? emptyCommand)) ||
+  (discovery.door(config)?.port !== null && discovery.postgres?.(config).credentials.password !== null);
+const emptyCommand = { program: '', path: '', args: [] };
 
-async function ownEnvironment(
+async function readProcessEnv(
   engine: Engine,
   { container, pid, processes }: ContainerDetails,
-  finding: Finding,
+  discovery: Discovery,
 ): Promise<Readonly<Record<string, string>> | null> {
   const own = (processes ?? (await engine.processes({ id: container.id, pid }))).find(({ argv }) =>
-    commandsOf(argv, {}).some((command) => finding.runs(bare(command))),
+    commandsOf(argv, {}).some((command) => discovery.runs(withoutScriptExtension(command))),
   );
   return own === undefined ? null : environmentOf(engine, container.id, own);
 }
@@ -154,20 +159,23 @@ type Startable = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
 
 /** Returns the arguments of the member's program, or else of the last command, since an entrypoint forwards its own. */
 function argsOf(
-  finding: Finding,
+  discovery: Discovery,
   { argv, processes = [] }: Startable,
   env: Readonly<Record<string, string>>,
 ): readonly string[] {
   const commands = commandsOf(argv, env);
   const running = processes.flatMap((process) => commandsOf(process.argv, {}));
-  return ([...commands, ...running].find((command) => finding.runs(bare(command))) ?? commands.at(-1))?.args ?? [];
+  return (
+    ([...commands, ...running].find((command) => discovery.runs(withoutScriptExtension(command))) ?? commands.at(-1))
+      ?.args ?? []
+  );
 }
 
 /** Expands `$(cat /run/secrets/password)` in a script argument, as the shell would. */
-async function withSecrets(word: string, read: ReadFile): Promise<string> {
-  const [whole, path] = /\$\(\s*(?:cat\s|<)\s*(\/[^\s)]+)\s*\)/.exec(word) ?? [];
+async function withSecrets(arg: string, read: ReadFile): Promise<string> {
+  const [whole, path] = /\$\(\s*(?:cat\s|<)\s*(\/[^\s)]+)\s*\)/.exec(arg) ?? [];
   const text = path === undefined ? null : await read(path);
-  return whole === undefined || text === null ? word : word.replace(whole, () => text.trimEnd());
+  return whole === undefined || text === null ? arg : arg.replace(whole, () => text.trimEnd());
 }
 
 async function runInside({ control }: Engine, id: string, argv: readonly string[]): Promise<string | null> {
@@ -176,16 +184,17 @@ async function runInside({ control }: Engine, id: string, argv: readonly string[
 }
 
 /** Returns null if the engine rejects the request: a missing file, an image without `cat`, or without `ps` for `top`. */
-function unlessRefused(error: unknown): null {
+function nullIfRejected(error: unknown): null {
   if (error instanceof StackError && error.kind === 'rejected') return null;
   throw error;
 }
 
 /** Returns the argument as a one-element list if it is an absolute path, otherwise an empty list. */
-export const absolute = (word: string | null | undefined): readonly string[] => (word?.startsWith('/') ? [word] : []);
+export const onlyAbsolutePath = (arg: string | null | undefined): readonly string[] =>
+  arg?.startsWith('/') ? [arg] : [];
 
 /** Returns the content of the first file that exists; null if none does. */
-export async function firstOf(paths: readonly string[], read: ReadFile): Promise<string | null> {
+export async function readFirstExisting(paths: readonly string[], read: ReadFile): Promise<string | null> {
   for (const path of paths) {
     const text = await read(path);
     if (text !== null) return text;

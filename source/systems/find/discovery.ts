@@ -5,31 +5,31 @@ import {
   type Container,
   type ContainerRole,
   type Member,
-  type System,
+  type SystemName,
   serviceAt,
 } from '../../base/topology.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
-import type { ProjectFile, Settings, SslSettings } from '../../engine/project-file.ts';
+import type { ConfiguredSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
 import type { Access, ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
 import type { System as Finds } from '../system.ts';
 import { systems } from '../systems.ts';
-import { aliasesOf, distinct, type Place } from './aliases.ts';
-import { chooseStack, type Group } from './choose.ts';
-import { type Configured, inClusters } from './clusters.ts';
-import { forgetConfigs, memberConfig, outerConfig, unlessTold } from './config.ts';
-import { doorOf } from './doors.ts';
+import { aliasesOf, disambiguateAliases, type MemberNetworkPlacement } from './aliases.ts';
+import { type ContainerGroup, chooseStack } from './choose.ts';
+import { assignClusters, type ClusterConfig } from './clusters.ts';
+import { configWithoutFiles, fallbackOnStackError, forgetConfigs, memberConfig } from './config.ts';
+import { resolveListenConfig } from './doors.ts';
 import { endpointOf } from './endpoints.ts';
-import { nobody } from './finding.ts';
-import { withLent } from './lent.ts';
+import { noCredentials } from './finding.ts';
+import { inheritCredentials } from './lent.ts';
 import { memberPolicies } from './member-policies.ts';
-import { type Networked, networksOf } from './network.ts';
-import { besides } from './recognise.ts';
-import { asSaid, doorSaid, saidAs } from './said.ts';
-import { unreadServers, withoutExposedPasswords } from './server-trust.ts';
+import { type NetworkedContainer, networksOf } from './network.ts';
+import { colocatedSystems } from './recognise.ts';
+import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './said.ts';
+import { fallbackServerTrust, withoutExposedPasswords } from './server-trust.ts';
 import { usesTls, withPolicy } from './ssl-policy.ts';
 
 /** The services that should exist, so that absent ones can be shown as missing. The caller keeps it between calls. */
-export type Roster = {
+export type ExpectedServices = {
   readonly profile: string | null;
   readonly expected: readonly { readonly service: string; readonly role: ContainerRole }[];
 };
@@ -37,7 +37,7 @@ export type Roster = {
 type Options = {
   /** The Compose project; null selects the one with the most members. */
   readonly project: string | null;
-  readonly roster?: Roster | null;
+  readonly roster?: ExpectedServices | null;
   /** The project file, whose settings override auto-discovery. */
   readonly said?: ProjectFile | null;
 };
@@ -56,20 +56,20 @@ export async function discover(
   const replicaOf = replicaNamer(group.containers.map(({ details }) => details.container));
   const members: Member[] = [];
   const found: { readonly details: ContainerDetails; readonly access: Access }[] = [];
-  const places = new Map<string, Found>();
+  const places = new Map<string, MemberPlacement>();
   const unreadRemote = new Set<string>();
   const networkOf = networksOf(details);
   await Promise.all(
     group.containers.flatMap(rolesIn).map(async ({ details, role, main }) => {
       // Scaled services keep their container names, because member names appear in JSON output and metric labels.
       const isScaled = replicaOf(details.container).replica !== undefined;
-      const alone = isScaled ? details.container.name : displayName(details.container);
-      const called = role === main ? alone : `${alone}-${role}`;
-      const reached = await reach(engine, networkOf(details), {
+      const baseName = isScaled ? details.container.name : displayName(details.container);
+      const memberName = role === main ? baseName : `${baseName}-${role}`;
+      const reached = await resolveAccess(engine, networkOf(details), {
         system: role,
-        name: called,
-        said: role === main ? doorSaid(said, details) : {},
-        settings: said === null || role !== main ? undefined : saidAs(said, details)?.settings,
+        name: memberName,
+        said: role === main ? listenOverridesOf(said, details) : {},
+        settings: said === null || role !== main ? undefined : serviceConfigOf(said, details)?.settings,
         defaults: said?.ssl,
       });
       if (reached === null) return;
@@ -80,16 +80,16 @@ export async function discover(
       places.set(memberKey(way.member), place);
     }),
   );
-  const access = (await withLent(engine, found)).map((one) =>
+  const access = (await inheritCredentials(engine, found)).map((one) =>
     unreadRemote.has(memberKey(one.member)) ? withoutExposedPasswords(one) : one,
   );
   const missing = missingFrom(group, roster);
-  const placeOf = (member: Member) => places.get(memberKey(member)) ?? nowhere;
-  const named = inClusters(
-    distinct([...members, ...missing.members].sort(bySystemAndName), placeOf),
+  const placeOf = (member: Member) => places.get(memberKey(member)) ?? unknownPlacement;
+  const named = assignClusters(
+    disambiguateAliases([...members, ...missing.members].sort(bySystemAndName), placeOf),
     (member) => places.get(memberKey(member))?.cluster,
   );
-  const ways = new Map(access.map((entry) => [memberKey(entry.member), entry]));
+  const accessByMember = new Map(access.map((entry) => [memberKey(entry.member), entry]));
   return {
     topology: {
       stack: group.name,
@@ -104,7 +104,7 @@ export async function discover(
       ].sort(byName),
       members: named,
     },
-    access: named.map((member) => ({ ...(ways.get(memberKey(member)) ?? noWay), member })),
+    access: named.map((member) => ({ ...(accessByMember.get(memberKey(member)) ?? noAccess), member })),
     ...(unreadRemote.size > 0 ? { againMs: rereadAfterMs } : {}),
   };
 }
@@ -112,23 +112,23 @@ export async function discover(
 /** Retry delay while passwords are withheld, so that they do not have to wait for the next engine event. */
 const rereadAfterMs = 2_000;
 
-type Found = Place & { readonly cluster: Configured | undefined };
+type MemberPlacement = MemberNetworkPlacement & { readonly cluster: ClusterConfig | undefined };
 /** Lists every system that runs in a container, the main one first. */
-function rolesIn({ details, role: main }: Group['containers'][number]) {
+function rolesIn({ details, role: main }: ContainerGroup['containers'][number]) {
   if (main === null || main === 'backend') return [];
-  return [main, ...besides(details, main)].map((role) => ({ details, role, main }));
+  return [main, ...colocatedSystems(details, main)].map((role) => ({ details, role, main }));
 }
 
-const nowhere: Place = { port: null, shared: false };
-const noWay = { endpoint: null, credentials: nobody, postgres: null, tls: false };
+const unknownPlacement: MemberNetworkPlacement = { port: null, shared: false };
+const noAccess = { endpoint: null, credentials: noCredentials, postgres: null, tls: false };
 
 const memberKey = ({ system, container }: Member) => `${system} ${container}`;
 const bySystemAndName = (a: Member, b: Member) => (a.system < b.system ? -1 : a.system > b.system ? 1 : byName(a, b));
 
 /** Builds a member's connection details. Null if it has no monitoring endpoint, like a proxy without a stats page. */
-async function reach(
+async function resolveAccess(
   engine: Engine,
-  { details, shared }: Networked,
+  { details, shared }: NetworkedContainer,
   {
     system,
     name,
@@ -136,40 +136,40 @@ async function reach(
     settings,
     defaults,
   }: {
-    readonly system: System;
+    readonly system: SystemName;
     readonly name: string;
-    readonly said: ReturnType<typeof doorSaid>;
-    readonly settings: Settings | undefined;
+    readonly said: ReturnType<typeof listenOverridesOf>;
+    readonly settings: ConfiguredSettings | undefined;
     readonly defaults: SslSettings | undefined;
   },
-): Promise<{ readonly way: Access; readonly place: Found; readonly isUnreadRemote: boolean } | null> {
+): Promise<{ readonly way: Access; readonly place: MemberPlacement; readonly isUnreadRemote: boolean } | null> {
   const { find }: Finds = systems[system];
   // If a file cannot be read right now, keep the member and only go without its password.
-  const outer = outerConfig(details, find);
-  const config = await memberConfig(engine, details, find).catch(unlessTold(outer));
-  const found = doorOf(system, config, shared);
-  const door = found === null ? null : asSaid(found, said.own);
-  if (door === null && config !== outer) return null;
+  const outer = configWithoutFiles(details, find);
+  const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(outer));
+  const found = resolveListenConfig(system, config, shared);
+  const listenConfig = found === null ? null : applyListenOverrides(found, said.own);
+  if (listenConfig === null && config !== outer) return null;
   const own = find.postgres?.(config);
-  const postgres = own === undefined ? undefined : asSaid(own, said.postgres);
+  const postgres = own === undefined ? undefined : applyListenOverrides(own, said.postgres);
   const { machine, local } = engine.hosts?.of(details.container.id) ?? engine;
   const aliases = aliasesOf(system, details, config, [machine.name, 'host.docker.internal', ...machine.addresses]);
-  const hasTls = Boolean(door?.tls);
+  const hasTls = Boolean(listenConfig?.tls);
   const policies = await memberPolicies({
     find,
     settings,
     defaults,
     hasTls,
-    servers: config === outer ? await unreadServers(find, outer) : config.servers,
+    servers: config === outer ? await fallbackServerTrust(find, outer) : config.servers,
     // A published port or a tunnel is not the address that the certificate was issued for.
     hostNames: [...new Set([...aliases.map(hostOf), 'localhost', '127.0.0.1'])],
   });
   const isSecured = usesTls(policies.own, hasTls);
-  const port = (isSecured && settings?.port === undefined ? door?.tlsPort : undefined) ?? door?.port;
+  const port = (isSecured && settings?.port === undefined ? listenConfig?.tlsPort : undefined) ?? listenConfig?.port;
   const way: Access = {
     member: { name, system, container: details.container.name, aliases },
     endpoint: port === undefined ? null : withPolicy(await endpointOf(engine, details, port), policies.own),
-    credentials: door?.credentials ?? nobody,
+    credentials: listenConfig?.credentials ?? noCredentials,
     postgres:
       postgres === undefined
         ? null
@@ -181,31 +181,34 @@ async function reach(
           },
     // The project file may enable TLS without naming a certificate.
     tls: isSecured && (config.certificates?.own ?? true),
-    ...(door?.path === undefined ? {} : { path: door.path }),
-    ...(door?.told === undefined ? {} : { told: door.told }),
+    ...(listenConfig?.path === undefined ? {} : { path: listenConfig.path }),
+    ...(listenConfig?.told === undefined ? {} : { told: listenConfig.told }),
   };
-  const place = { port: door?.port ?? null, shared, cluster: find.cluster?.(config) };
+  const place = { port: listenConfig?.port ?? null, shared, cluster: find.cluster?.(config) };
   return { way, place, isUnreadRemote: config === outer && !local && !isShipped(details.labels) };
 }
 
 /** While Compose or Swarm replaces a container, the old and the new one briefly coexist. Keeps only the newer one. */
-function withoutReplaced({ name, containers }: Group): Group {
-  const places = new Map<string, Group['containers'][number]>();
-  const age = (entry: Group['containers'][number]) => entry.details.container.startedAt ?? 0;
+function withoutReplaced({ name, containers }: ContainerGroup): ContainerGroup {
+  const places = new Map<string, ContainerGroup['containers'][number]>();
+  const startTimeOf = (entry: ContainerGroup['containers'][number]) => entry.details.container.startedAt ?? 0;
   for (const entry of containers) {
     const { id, name: own } = entry.details.container;
-    const alone = entry.details.labels['com.docker.swarm.task.name'] === undefined ? id : own;
+    const baseName = entry.details.labels['com.docker.swarm.task.name'] === undefined ? id : own;
     const service = serviceAt(entry.details.container);
     const number = entry.details.labels['com.docker.compose.container-number'];
-    const place = service === null || number === undefined ? alone : `${service} ${number}`;
+    const place = service === null || number === undefined ? baseName : `${service} ${number}`;
     const other = places.get(place);
-    if (other === undefined || age(entry) > age(other)) places.set(place, entry);
+    if (other === undefined || startTimeOf(entry) > startTimeOf(other)) places.set(place, entry);
   }
   return { name, containers: [...places.values()] };
 }
 
 /** Returns placeholders for the expected services that have no container. */
-function missingFrom(group: Group, roster: Roster | null): { containers: Container[]; members: Member[] } {
+function missingFrom(
+  group: ContainerGroup,
+  roster: ExpectedServices | null,
+): { containers: Container[]; members: Member[] } {
   const present = new Set(group.containers.map(({ details }) => details.container.service));
   const absent = (roster?.expected ?? []).filter(({ service }) => !present.has(service));
   const nameOf = (service: string) => `${group.name}-${service}-1`;

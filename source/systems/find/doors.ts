@@ -1,22 +1,22 @@
-import type { System as Name } from '../../base/topology.ts';
+import type { SystemName as Name } from '../../base/topology.ts';
 import type { Tls } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import type { MemberConfig } from './config.ts';
-import type { Door } from './finding.ts';
+import type { ListenConfig } from './finding.ts';
 
-type Opened = Omit<Door, 'port' | 'tls'> & { readonly port: number; readonly tls: Tls };
+type ResolvedListenConfig = Omit<ListenConfig, 'port' | 'tls'> & { readonly port: number; readonly tls: Tls };
 
 /**
  * Determines the port on which a member is queried: the configured port, else the default port, else the only listening
  * port. Null if it has no endpoint. Exposed ports are ignored because they may belong to another program, and so are
  * listening ports in a shared network namespace, such as the host's.
  */
-export function doorOf(system: Name, config: MemberConfig, shared = false): Opened | null {
+export function resolveListenConfig(system: Name, config: MemberConfig, shared = false): ResolvedListenConfig | null {
   const { door, port, postgres }: System['find'] = systems[system].find;
-  const told = door(config);
-  if (told === null) return null;
-  const found = { ...told, tls: told.tls && (config.certificates?.own ?? true) };
+  const configured = door(config);
+  if (configured === null) return null;
+  const found = { ...configured, tls: configured.tls && (config.certificates?.own ?? true) };
   const { listening = [] } = config;
   if (found.port !== null || shared || listening.includes(port)) return { ...found, port: found.port ?? port };
   const taken = [postgres?.(config).port, ...Object.values<System>(systems).map(({ find }) => find.port)];

@@ -1,27 +1,27 @@
 import { StackError } from '../../base/errors.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 
-type Known<T> = { readonly startedAt: number | null; readonly readAt: number; readonly value: Promise<T> };
+type StartCacheEntry<T> = { readonly startedAt: number | null; readonly readAt: number; readonly value: Promise<T> };
 
 /** An entrypoint may still be writing configuration until the container is this old, so earlier reads are repeated. */
 const settledAfterMs = 15_000;
 
 /** Whether the container started so recently that its configuration may still change. */
-export const isYoung = ({ startedAt }: Pick<ContainerDetails['container'], 'startedAt'>): boolean =>
+export const isRecentlyStarted = ({ startedAt }: Pick<ContainerDetails['container'], 'startedAt'>): boolean =>
   startedAt !== null && Date.now() - startedAt < settledAfterMs;
 
 /**
  * Caches a value per container start; it is reloaded until the container is a few seconds old. A failed load is retried
  * on the next call, and until then the previous value for the same start is used.
  */
-export function onceEachStart<T, More extends readonly unknown[]>(
+export function cachePerContainerStart<T, More extends readonly unknown[]>(
   load: (engine: Engine, details: ContainerDetails, ...more: More) => Promise<T>,
   waits = { settledAfterMs, rereadAfterMs: 2_000 },
 ) {
-  const all = new WeakMap<Engine, Map<string, Known<T>>>();
+  const all = new WeakMap<Engine, Map<string, StartCacheEntry<T>>>();
   return {
     read(engine: Engine, details: ContainerDetails, ...more: More): Promise<T> {
-      const known = all.get(engine) ?? new Map<string, Known<T>>();
+      const known = all.get(engine) ?? new Map<string, StartCacheEntry<T>>();
       all.set(engine, known);
       const { id, startedAt } = details.container;
       const before = known.get(id);

@@ -1,17 +1,17 @@
-import type { System } from '../../base/topology.ts';
-import type { Settings } from '../../engine/project-file.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { ConfiguredSettings } from '../../engine/project-file.ts';
 import type { Access, ContainerDetails, Credentials } from '../../engine/types.ts';
-import type { Command } from './command.ts';
+import type { ProgramCommand } from './command.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
 
 /** Describes how to recognise a system's members among containers, and how to connect to them. */
-export type Finding = {
+export type Discovery = {
   /** Whether the command (without `.py` or `.sh`) is this system's program. A match is conclusive. */
-  runs(command: Command): boolean;
+  runs(command: ProgramCommand): boolean;
   /** Keywords that appear in the system's image names. */
   readonly words: readonly string[];
   /** Checks for other evidence, such as an environment variable that only this system reads. */
-  shows?(clues: Clues): boolean;
+  shows?(clues: DiscoveryClues): boolean;
   /** A combination of ports that is specific to this system; the last resort, for custom images. */
   readonly ports?: readonly number[];
 
@@ -35,15 +35,15 @@ export type Finding = {
   /** The member's own port speaks the PostgreSQL protocol, in which TLS is negotiated. */
   readonly speaksPostgres?: true;
   /** Returns the port and credentials for querying the member; null if it has no monitoring endpoint. */
-  door(config: MemberConfig): Door | null;
+  door(config: MemberConfig): ListenConfig | null;
   /** Whether the member gives full access without authentication; omitted if unknown. */
   trusts?(given: Pick<ContainerDetails, 'argv' | 'env'>): boolean;
   /** Lists members from the system's external store, each with its address and equivalent environment variables. */
-  members?(access: readonly Access[]): Promise<readonly Named[]>;
+  members?(access: readonly Access[]): Promise<readonly RegisteredMember[]>;
   /** Returns the credentials that the member uses to connect to other members, by their names or addresses. */
-  knows?(config: MemberConfig): readonly Lent[];
+  knows?(config: MemberConfig): readonly InheritedCredentials[];
   /** The PostgreSQL server behind the member, if it needs a separate connection. */
-  postgres?(config: MemberConfig): Door & { readonly port: number; readonly database: string };
+  postgres?(config: MemberConfig): ListenConfig & { readonly port: number; readonly database: string };
 };
 
 /** `key` is null if the key is in the certificate file. */
@@ -59,19 +59,23 @@ export type ServerFiles = {
   readonly serverCa?: string | null;
 };
 
-export type Named = {
+export type RegisteredMember = {
   /** Unique within the system. */
   readonly name: string;
   readonly address: string;
   readonly env: Readonly<Record<string, string>>;
 };
 
-export type Lent = { readonly system: System; readonly at: readonly string[]; readonly credentials: Credentials };
+export type InheritedCredentials = {
+  readonly system: SystemName;
+  readonly at: readonly string[];
+  readonly credentials: Credentials;
+};
 
 /** Evidence that is used when the program does not identify the system. `words` are the parts of the image name. */
-export type Clues = Pick<ContainerDetails, 'argv' | 'env' | 'ports'> & { readonly words: readonly string[] };
+export type DiscoveryClues = Pick<ContainerDetails, 'argv' | 'env' | 'ports'> & { readonly words: readonly string[] };
 
-export type Door = {
+export type ListenConfig = {
   /** The port inside the container; null means the default. */
   readonly port: number | null;
   readonly tls: boolean;
@@ -85,9 +89,9 @@ export type Door = {
   readonly told?: object;
 };
 
-export const nobody: Credentials = { username: null, password: null };
+export const noCredentials: Credentials = { username: null, password: null };
 
-export const credentialsOf = ({ user, password }: Settings): Credentials => ({
+export const credentialsOf = ({ user, password }: ConfiguredSettings): Credentials => ({
   username: user ?? null,
   password: password ?? null,
 });

@@ -1,43 +1,43 @@
 import type { ContainerDetails, Engine, Process } from '../../engine/types.ts';
-import { unlessTold } from './config.ts';
-import { onceEachStart } from './each-start.ts';
-import { toldBy } from './recognise.ts';
+import { fallbackOnStackError } from './config.ts';
+import { cachePerContainerStart } from './each-start.ts';
+import { definiteRoleOf } from './recognise.ts';
 
 /** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
-const patienceMs = 120_000;
-export const lookAgainMs = 10_000;
+const lateStartWindowMs = 120_000;
+export const processRecheckMs = 10_000;
 
-const running = onceEachStart<readonly Process[], []>(
+const running = cachePerContainerStart<readonly Process[], []>(
   async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
-  { settledAfterMs: patienceMs, rereadAfterMs: lookAgainMs - 1_000 },
+  { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckMs - 1_000 },
 );
 
 /**
  * Adds the process list to containers whose command does not reveal whether they are members. Other projects are
  * skipped, because each container costs the engine a run of `ps`. A stopped container keeps its last process list.
  */
-export function lookInside(
+export function withProcessLists(
   engine: Engine,
   all: readonly ContainerDetails[],
   watched: string | null,
 ): Promise<readonly ContainerDetails[]> {
   running.keepOnly(engine, all);
-  const isNear = ({ container: { project } }: ContainerDetails) =>
+  const isInScope = ({ container: { project } }: ContainerDetails) =>
     [project, null].includes(watched) || project === null;
   return Promise.all(
     all.map(async (details) => {
-      if (!isNear(details) || toldBy(details) !== undefined) return details;
+      if (!isInScope(details) || definiteRoleOf(details) !== undefined) return details;
       // If the container has stopped in the meantime, its engine event reports that.
-      const processes = await running.read(engine, details).catch(unlessTold([]));
+      const processes = await running.read(engine, details).catch(fallbackOnStackError([]));
       return { ...details, processes };
     }),
   );
 }
 
 /** Whether a member's process may still appear in one of the containers. */
-export const mayShow = (all: readonly ContainerDetails[]): boolean =>
-  all.some((details) => isOpaque(details) && Date.now() - (details.container.startedAt ?? 0) < patienceMs);
+export const hasPendingMembers = (all: readonly ContainerDetails[]): boolean =>
+  all.some((details) => isUnidentified(details) && Date.now() - (details.container.startedAt ?? 0) < lateStartWindowMs);
 
 /** Whether the container is running but neither its command nor its processes identify it. */
-const isOpaque = (details: ContainerDetails): boolean =>
-  details.container.state === 'running' && toldBy(details) === undefined;
+const isUnidentified = (details: ContainerDetails): boolean =>
+  details.container.state === 'running' && definiteRoleOf(details) === undefined;

@@ -2,20 +2,23 @@ import { memberAt } from '../../base/members.ts';
 import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { memberConfig, unlessTold } from './config.ts';
+import { fallbackOnStackError, memberConfig } from './config.ts';
 
-type Found = { readonly details: ContainerDetails; readonly access: Access };
+type DiscoveredMember = { readonly details: ContainerDetails; readonly access: Access };
 
 /**
  * Fills in missing passwords from other members' configuration: a Redis replica or a Sentinel has the password of its
  * master, and a Patroni member has the PostgreSQL password of its peers.
  */
-export async function withLent(engine: Engine, found: readonly Found[]): Promise<readonly Access[]> {
-  const told = await Promise.all(
+export async function inheritCredentials(
+  engine: Engine,
+  found: readonly DiscoveredMember[],
+): Promise<readonly Access[]> {
+  const entries = await Promise.all(
     found.map(async ({ details, access }) => {
       const { find }: System = systems[access.member.system];
       // A member whose configuration cannot be read right now contributes no credentials.
-      const config = await memberConfig(engine, details, find).catch(unlessTold(null));
+      const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(null));
       return {
         access,
         lent: config === null ? [] : (find.knows?.(config) ?? []),
@@ -23,18 +26,18 @@ export async function withLent(engine: Engine, found: readonly Found[]): Promise
       };
     }),
   );
-  const lent = told.flatMap((one) => one.lent);
-  return told.map(({ access, cluster }) => {
+  const inheritable = entries.flatMap((one) => one.lent);
+  return entries.map(({ access, cluster }) => {
     const { member, credentials, postgres } = access;
-    const peers = told.filter((one) => one.access.member.system === member.system);
+    const peers = entries.filter((one) => one.access.member.system === member.system);
     const isMember = (address: string) =>
       memberAt(
         peers.map((peer) => peer.access.member),
         address,
       ) === member;
-    const own = lent.find(({ system, at }) => system === member.system && at.some(isMember));
+    const own = inheritable.find(({ system, at }) => system === member.system && at.some(isMember));
     // Only inherit within a cluster, because each cluster has its own superuser.
-    const theirs = peers.find(
+    const peerPostgres = peers.find(
       (peer) =>
         peer.access.postgres?.credentials.password != null &&
         (cluster === null || [cluster, null].includes(peer.cluster)),
@@ -42,8 +45,8 @@ export async function withLent(engine: Engine, found: readonly Found[]): Promise
     return {
       ...access,
       ...(credentials.password === null && own !== undefined ? { credentials: own.credentials } : {}),
-      ...(postgres?.credentials.password === null && theirs != null
-        ? { postgres: { ...postgres, credentials: theirs.credentials } }
+      ...(postgres?.credentials.password === null && peerPostgres != null
+        ? { postgres: { ...postgres, credentials: peerPostgres.credentials } }
         : {}),
     };
   });

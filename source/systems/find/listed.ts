@@ -1,13 +1,13 @@
 import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { hostOf } from '../../base/members.ts';
-import { byName, type Member, type System as Name } from '../../base/topology.ts';
-import type { ProjectFile, SaidSystem, Settings, SslSettings } from '../../engine/project-file.ts';
+import { byName, type Member, type SystemName as Name } from '../../base/topology.ts';
+import type { ConfiguredSettings, ConfiguredSystem, ProjectFile, SslSettings } from '../../engine/project-file.ts';
 import type { Access, Discovered, Endpoint } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { distinct, isLoopback } from './aliases.ts';
+import { disambiguateAliases, isLoopback } from './aliases.ts';
 import { credentialsOf } from './finding.ts';
 import { memberPolicies } from './member-policies.ts';
 import { withPort } from './ports.ts';
@@ -17,7 +17,9 @@ import { usesTls, withPolicy } from './ssl-policy.ts';
 export async function listedStack({ stack, systems: listed, ssl }: ProjectFile): Promise<Discovered> {
   const found = await Promise.all(
     systemNames.flatMap((system) =>
-      (listed[system]?.members ?? []).map((one) => wayOf(system, one, listed[system]?.settings ?? {}, ssl)),
+      (listed[system]?.members ?? []).map((one) =>
+        accessOfListedMember(system, one, listed[system]?.settings ?? {}, ssl),
+      ),
     ),
   );
   const isOneHost = new Set(found.map(({ host }) => host)).size === 1;
@@ -27,7 +29,7 @@ export async function listedStack({ stack, systems: listed, ssl }: ProjectFile):
       { port, shared: false, loopbacks: loopbacksOf([host, ...way.member.aliases], isOneHost) },
     ]),
   );
-  const members = distinct(
+  const members = disambiguateAliases(
     found.map(({ way }) => way.member),
     (member) => places.get(member) ?? { port: null, shared: false },
   );
@@ -45,22 +47,22 @@ function loopbacksOf(aliases: readonly string[], isOneHost: boolean): readonly s
   return isOneHost || own.some((alias) => localhost.includes(alias)) ? [...own, ...localhost] : own;
 }
 
-async function wayOf(
+async function accessOfListedMember(
   system: Name,
-  { name, host, ...said }: SaidSystem['members'][number],
-  settings: Settings,
+  { name, host, ...configured }: ConfiguredSystem['members'][number],
+  settings: ConfiguredSettings,
   defaults: SslSettings | undefined,
 ): Promise<{ readonly way: Access; readonly host: string; readonly port: number }> {
   const { find }: System = systems[system];
-  const port = said.port ?? settings.port ?? find.port;
+  const port = configured.port ?? settings.port ?? find.port;
   const endpoint: Endpoint = { via: 'address', host, port };
-  const known = isIP(host) > 0 ? [] : await lookup(host, { all: true }).catch(() => []);
-  const aliases = [name, host, withPort(host, port), ...known.map((one) => one.address)].map((one) =>
+  const resolved = isIP(host) > 0 ? [] : await lookup(host, { all: true }).catch(() => []);
+  const aliases = [name, host, withPort(host, port), ...resolved.map((one) => one.address)].map((one) =>
     one.toLowerCase(),
   );
   const member: Member = { name, system, container: '', aliases: [...new Set(aliases)] };
   const { postgres = {} } = settings;
-  const hasTls = settings.tls ?? said.tls;
+  const hasTls = settings.tls ?? configured.tls;
   const policies = await memberPolicies({ find, settings, defaults, hasTls, servers: 'unknown', hostNames: [host] });
   const way: Access = {
     member,

@@ -1,26 +1,26 @@
 import { requiresTls } from '../../base/ssl-modes.ts';
-import type { Settings, SslSettings } from '../../engine/project-file.ts';
+import type { ConfiguredSettings, SslSettings } from '../../engine/project-file.ts';
 import type { SslPolicy } from '../../engine/types.ts';
-import type { Finding } from './finding.ts';
-import type { Servers } from './server-trust.ts';
+import type { Discovery } from './finding.ts';
+import type { ServerTrust } from './server-trust.ts';
 import { sslPolicyOf } from './ssl-policy.ts';
 
-type Subject = {
-  readonly find: Finding;
+type PolicyInput = {
+  readonly find: Discovery;
   /** `settings` is the member's entry in the project file; `defaults` is that file's top level. */
-  readonly settings: Settings | undefined;
+  readonly settings: ConfiguredSettings | undefined;
   readonly defaults: SslSettings | undefined;
   /** Whether its own port has TLS. */
   readonly hasTls: boolean;
   /** TLS settings from the member's configuration. `unknown`: it has no container, so a given CA implies PostgreSQL TLS. */
-  readonly servers: Servers | undefined | 'unknown';
+  readonly servers: ServerTrust | undefined | 'unknown';
   readonly hostNames: readonly string[];
 };
 
 export type MemberPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
 
 /** The policies for a member's own port and for its PostgreSQL, which inherits the member's settings. @throws StackError `usage` */
-export async function memberPolicies(subject: Subject): Promise<MemberPolicies> {
+export async function memberPolicies(subject: PolicyInput): Promise<MemberPolicies> {
   const { find, settings, defaults, hasTls, servers, hostNames } = subject;
   const found = servers === 'unknown' ? { own: { ca: undefined }, postgres: { ca: undefined } } : servers;
   const forPostgres = (port: 'own' | 'postgres', layers: readonly (SslSettings | undefined)[]) =>

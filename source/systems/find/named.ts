@@ -4,40 +4,52 @@ import type { Access, ContainerDetails } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { toldBy } from './recognise.ts';
+import { definiteRoleOf } from './recognise.ts';
 
-type Told = Pick<ContainerDetails, 'env' | 'labels'> & { readonly container: string };
+type MemberRegistration = Pick<ContainerDetails, 'env' | 'labels'> & { readonly container: string };
 
 /** Members by name. Entries are kept, because a dead member's key expires and etcd may be unreachable. */
-const named = new Map<string, Told>();
+const registrations = new Map<string, MemberRegistration>();
 
 /**
  * Finds unidentified containers that a system has registered as members, and gives each the environment and label that
  * identify it. Returns all containers, or null if there are no such members.
  */
-export async function withNamed(
+export async function withRegisteredMembers(
   all: readonly ContainerDetails[],
   access: readonly Access[],
 ): Promise<readonly ContainerDetails[] | null> {
   const known = new Set(access.map(({ member }) => member.container));
-  const silent = all.filter((details) => toldBy(details) === undefined && !known.has(details.container.name));
-  if (silent.length === 0) return null;
-  const places = silent.map((details) => ({ name: details.container.name, aliases: namesOf(details), details }));
+  const unidentified = all.filter(
+    (details) => definiteRoleOf(details) === undefined && !known.has(details.container.name),
+  );
+  if (unidentified.length === 0) return null;
+  const candidates = unidentified.map((details) => ({
+    name: details.container.name,
+    aliases: namesOf(details),
+    details,
+  }));
   const lists = systemNames.map(async (system) => {
     const members = (await (systems[system] as System).find.members?.(access)) ?? [];
     return members.map((member) => ({ ...member, labels: { [systemLabel]: system } }));
   });
   for (const { name, address, env, labels } of (await Promise.all(lists)).flat()) {
-    const details = memberAt(places, address)?.details;
+    const details = memberAt(candidates, address)?.details;
     if (details !== undefined)
-      named.set(`${labels[systemLabel]} ${name}`, { container: details.container.id, env, labels });
+      registrations.set(`${labels[systemLabel]} ${name}`, { container: details.container.id, env, labels });
   }
-  const toldOf = new Map([...named.values()].map((told) => [told.container, told]));
-  if (!silent.some(({ container }) => toldOf.has(container.id))) return null;
+  const registrationById = new Map(
+    [...registrations.values()].map((registration) => [registration.container, registration]),
+  );
+  if (!unidentified.some(({ container }) => registrationById.has(container.id))) return null;
   return all.map((details) => {
-    const told = toldOf.get(details.container.id);
-    if (told === undefined || !silent.includes(details)) return details;
-    return { ...details, env: { ...told.env, ...details.env }, labels: { ...details.labels, ...told.labels } };
+    const registration = registrationById.get(details.container.id);
+    if (registration === undefined || !unidentified.includes(details)) return details;
+    return {
+      ...details,
+      env: { ...registration.env, ...details.env },
+      labels: { ...details.labels, ...registration.labels },
+    };
   });
 }
 

@@ -1,16 +1,16 @@
 import type { ContainerDetails } from '../../engine/types.ts';
 
 /** A container with its effective network settings, and whether other containers share its addresses. */
-export type Networked = { readonly details: ContainerDetails; readonly shared: boolean };
+export type NetworkedContainer = { readonly details: ContainerDetails; readonly shared: boolean };
 
 /**
  * Resolves shared network namespaces (`network_mode: service:…`, a pod). A container in another container's namespace
  * has no address of its own, so it gets that container's addresses and published ports.
  */
-export function networksOf(all: readonly ContainerDetails[]): (details: ContainerDetails) => Networked {
+export function networksOf(all: readonly ContainerDetails[]): (details: ContainerDetails) => NetworkedContainer {
   const ownerOf = ({ container: { network = '' } }: ContainerDetails): ContainerDetails | undefined => {
-    const whose = /^container:(.+)$/.exec(network)?.[1];
-    return all.find(({ container: { id, name } }) => whose !== undefined && (id === whose || name === whose));
+    const ownerRef = /^container:(.+)$/.exec(network)?.[1];
+    return all.find(({ container: { id, name } }) => ownerRef !== undefined && (id === ownerRef || name === ownerRef));
   };
   const owners = new Set(all.flatMap((details) => ownerOf(details)?.container.id ?? []));
   return (details) => {

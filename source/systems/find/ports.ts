@@ -7,7 +7,7 @@ export function portOf(text: string | null | undefined): number | null {
 }
 
 /** Parses a plain port number only, because Docker links set REDIS_PORT to `tcp://…`. */
-export function wholeNumber(text: string | null | undefined): number | null {
+export function parsePlainPort(text: string | null | undefined): number | null {
   return /^\d{1,5}$/.test((text ?? '').trim()) ? Number(text) : null;
 }
 

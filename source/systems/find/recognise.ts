@@ -1,11 +1,11 @@
-import { type ContainerRole, type System as Name, systemLabel } from '../../base/topology.ts';
+import { type ContainerRole, type SystemName as Name, systemLabel } from '../../base/topology.ts';
 import type { ContainerDetails, Process } from '../../engine/types.ts';
 import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import { bare, type Command, commandsOf } from './command.ts';
-import { isYoung } from './each-start.ts';
-import type { Finding } from './finding.ts';
+import { commandsOf, type ProgramCommand, withoutScriptExtension } from './command.ts';
+import { isRecentlyStarted } from './each-start.ts';
+import type { Discovery } from './finding.ts';
 
 /** A container, or a Compose service that has no container yet. */
 type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> & {
@@ -19,49 +19,58 @@ type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> 
  * name. Null if it is none of the monitored systems, although it may support one (an exporter, a console).
  */
 export function recognise(details: Recognisable): ContainerRole {
-  const told = toldBy(details);
-  if (told !== undefined) return told;
-  const words = wordsOf(details.container.image, details.container.project);
+  const definite = definiteRoleOf(details);
+  if (definite !== undefined) return definite;
+  const words = keywordsOf(details.container.image, details.container.project);
   const clues = { argv: details.argv, env: details.env, ports: details.ports, words };
   // Matches `redis-exporter`, but not `test-redis`.
-  const isServed = ({ words: own }: Finding) =>
-    words.slice(words.findLastIndex((word) => own.includes(word)) + 1).some((word) => helpers.has(word));
-  const isShown = lastOf((find) => !isServed(find) && find.shows?.(clues) === true);
+  const isHelperImage = ({ words: own }: Discovery) =>
+    words
+      .slice(words.findLastIndex((keyword) => own.includes(keyword)) + 1)
+      .some((keyword) => helperKeywords.has(keyword));
+  const byClues = findLastSystem((find) => !isHelperImage(find) && find.shows?.(clues) === true);
   // Ignore the image and ports once the container is known to run something else.
-  if (isShown !== undefined || runsOther(details)) return isShown ?? null;
+  if (byClues !== undefined || runsOther(details)) return byClues ?? null;
   return (
-    lastOf((find) => !isServed(find) && hasWord(find, words)) ??
-    lastOf((find) => !isServed(find) && hasPorts(find, details.ports)) ??
+    findLastSystem((find) => !isHelperImage(find) && hasKeyword(find, words)) ??
+    findLastSystem((find) => !isHelperImage(find) && hasPorts(find, details.ports)) ??
     null
   );
 }
 
 /** Returns the role that the label, command or processes prove; undefined if they are inconclusive. */
-export function toldBy({ argv, env, labels, processes = [] }: Recognisable): ContainerRole | undefined {
+export function definiteRoleOf({ argv, env, labels, processes = [] }: Recognisable): ContainerRole | undefined {
   const label = labels[systemLabel];
   if (label !== undefined) return isRole(label) ? label : null;
-  const commands = commandsOf(argv, env).map(bare);
+  const commands = commandsOf(argv, env).map(withoutScriptExtension);
   const started = commands.map(byProgram).find((name) => name !== undefined);
   if (started !== undefined) return started;
-  if (commands.some(isOther)) return null;
+  if (commands.some(isNonMember)) return null;
   return mainOf(
-    processes.flatMap((process) => commandsOf(process.argv, {}).flatMap((one) => byProgram(bare(one)) ?? [])),
+    processes.flatMap((process) =>
+      commandsOf(process.argv, {}).flatMap((one) => byProgram(withoutScriptExtension(one)) ?? []),
+    ),
   );
 }
 
 /** Lists the other systems in the same container, such as a Sentinel next to Redis or an etcd next to Patroni. */
-export function besides({ argv, env, labels, processes = [] }: Recognisable, main: ContainerRole): readonly Name[] {
+export function colocatedSystems(
+  { argv, env, labels, processes = [] }: Recognisable,
+  main: ContainerRole,
+): readonly Name[] {
   if (main === null || main === 'backend' || labels[systemLabel] !== undefined) return [];
   const commands = [...commandsOf(argv, env), ...processes.flatMap((process) => commandsOf(process.argv, {}))];
-  return [...new Set(commands.flatMap((command) => byProgram(bare(command)) ?? []))].filter((name) => name !== main);
+  return [...new Set(commands.flatMap((command) => byProgram(withoutScriptExtension(command)) ?? []))].filter(
+    (name) => name !== main,
+  );
 }
 
 /** Picks the main system of a container: a database rather than its proxy, Patroni rather than its etcd. */
 function mainOf(found: readonly Name[]): Name | undefined {
   const isProxy = (name: Name) => (systems[name] as System).writes?.through !== undefined;
   const own = found.filter((name) => !isProxy(name));
-  const standing = own.find((name) => (systems[name] as System).standsOn?.some((below) => own.includes(below)));
-  return standing ?? own[0] ?? found[0];
+  const dependent = own.find((name) => (systems[name] as System).standsOn?.some((below) => own.includes(below)));
+  return dependent ?? own[0] ?? found[0];
 }
 
 /**
@@ -69,36 +78,38 @@ function mainOf(found: readonly Name[]): Name | undefined {
  * False for a stopped container, which may have crashed at startup.
  */
 const runsOther = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
-  processes.length > 0 && startedAt !== null && !isYoung({ startedAt });
+  processes.length > 0 && startedAt !== null && !isRecentlyStarted({ startedAt });
 
 function isRole(label: string): label is NonNullable<ContainerRole> {
   return label === 'backend' || (systemNames as readonly string[]).includes(label);
 }
 
 /** Returns the last matching system, because a later one may support an earlier one and match its keywords too. */
-const lastOf = (is: (find: Finding) => boolean): Name | undefined =>
+const findLastSystem = (is: (find: Discovery) => boolean): Name | undefined =>
   systemNames.findLast((name) => is((systems[name] as System).find));
 
-const hasWord = ({ words }: Finding, among: readonly string[]): boolean => words.some((word) => among.includes(word));
-const hasPorts = ({ ports = [] }: Finding, exposed: ContainerDetails['ports']): boolean =>
+const hasKeyword = ({ words }: Discovery, among: readonly string[]): boolean =>
+  words.some((keyword) => among.includes(keyword));
+const hasPorts = ({ ports = [] }: Discovery, exposed: ContainerDetails['ports']): boolean =>
   ports.length > 0 && ports.every((port) => exposed.some((entry) => entry.port === port));
 
 /** Bitnami images start every program through /opt/bitnami/scripts/NAME/run.sh. */
-const bitnamiName = ({ path }: Command): string | undefined => /\/bitnami\/scripts\/([^/]+)\/run\.sh$/.exec(path)?.[1];
+const bitnamiName = ({ path }: ProgramCommand): string | undefined =>
+  /\/bitnami\/scripts\/([^/]+)\/run\.sh$/.exec(path)?.[1];
 
-function byProgram(command: Command): Name | undefined {
+function byProgram(command: ProgramCommand): Name | undefined {
   const script = bitnamiName(command);
-  return lastOf((find) => (script === undefined ? find.runs(command) : hasWord(find, wordsOf(script))));
+  return findLastSystem((find) => (script === undefined ? find.runs(command) : hasKeyword(find, keywordsOf(script))));
 }
 
 /** Whether the command is certainly not a member. */
-const isOther = (command: Command): boolean =>
+const isNonMember = (command: ProgramCommand): boolean =>
   bitnamiName(command) !== undefined ||
-  others.has(command.program) ||
-  wordsOf(command.program).some((word) => helpers.has(word));
+  nonMemberPrograms.has(command.program) ||
+  keywordsOf(command.program).some((keyword) => helperKeywords.has(keyword));
 
 /** Programs that may run in a monitored system's image without being a member. */
-const others = new Set(
+const nonMemberPrograms = new Set(
   `etcdctl etcdutl redis-cli redis-benchmark redis-check-aof redis-check-rdb valkey-cli patronictl patroni_raft_controller
    psql pg_dump pg_dumpall pg_basebackup pg_isready pgbench postgres pgbouncer haproxy confd nginx envoy traefik keepalived vip-manager
    zookeeper zkServer consul sleep tail cat true false watch curl wget nc socat node npm java dotnet gunicorn uvicorn celery`.split(
@@ -107,14 +118,14 @@ const others = new Set(
 );
 
 /** Keywords in the name of an image or program that supports a system without being a member of it. */
-const helpers = new Set(
+const helperKeywords = new Set(
   `exporter commander insight redisinsight ui web webui browser admin dashboard console cli client ctl operator proxy
    haproxy pgbouncer confd keeper etcdkeeper backup restore adapter metrics manager controller workbench benchmark
    bench test loader seed migrate twemproxy predixy envoy api app worker gateway`.split(/\s+/),
 );
 
 /** Splits an image name into keywords, without the project prefix of an image that Compose built (`PROJECT-service`). */
-function wordsOf(image: string, project: string | null = null): string[] {
+function keywordsOf(image: string, project: string | null = null): string[] {
   const name =
     image
       .replace(/@.*$/, '')
@@ -123,5 +134,5 @@ function wordsOf(image: string, project: string | null = null): string[] {
       .pop() ?? '';
   const own = project !== null && /^[-_]/.test(name.slice(project.length)) && name.startsWith(project);
   const words = (own ? name.slice(project.length + 1) : name).toLowerCase().split(/[-_.]+/);
-  return words.map((word) => word.replace(/\d+$/, '')); // patroni1 → patroni
+  return words.map((keyword) => keyword.replace(/\d+$/, '')); // patroni1 → patroni
 }

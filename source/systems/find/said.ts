@@ -1,12 +1,12 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import { suggest } from '../../base/nearest.ts';
 import { type Member, systemLabel } from '../../base/topology.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import { chosen, projectFileNames } from '../../engine/address.ts';
+import { projectFileNames, startupEnvVars } from '../../engine/address.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
-import type { ProjectFile, SaidService, Settings } from '../../engine/project-file.ts';
+import type { ConfiguredService, ConfiguredSettings, ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, Credentials, Discovered } from '../../engine/types.ts';
 import { recognise } from './recognise.ts';
 
@@ -14,7 +14,7 @@ export const [projectFileName] = projectFileNames;
 const folderLabel = 'com.docker.compose.project.working_dir';
 
 /** Returns the directory of a project's compose file from the Compose label; null if no container has the label. */
-export const folderOf = (containers: readonly ContainerDetails[]): string | null =>
+export const composeFolderOf = (containers: readonly ContainerDetails[]): string | null =>
   containers.find(({ labels }) => labels[folderLabel] !== undefined)?.labels[folderLabel] ?? null;
 
 /** Returns the path of the project file in a directory; null if there is none. */
@@ -30,12 +30,12 @@ export const usesCurrentFolder = ({ labels }: ContainerDetails): boolean =>
  * `all`: every container of the engine. `folder`: the current directory, or null to read no file from it.
  * @throws StackError `usage`
  */
-export async function saidOf(
+export async function loadProjectConfig(
   containers: readonly ContainerDetails[],
   all: readonly ContainerDetails[] = containers,
   folder: string | null = process.cwd(),
 ): Promise<ProjectFile | null> {
-  const hostsFile = process.env[chosen.hostsFile];
+  const hostsFile = process.env[startupEnvVars.hostsFile];
   // Compose files on other hosts can't be read from here.
   const paths = hostsFile === undefined ? projectFilesOf(containers, all, folder) : [hostsFile];
   if (paths.length === 0) return null;
@@ -65,21 +65,21 @@ function projectFilesOf(
     owner === undefined
       ? `the watched stack reads its file from ${[...folders].join(', ')}`
       : `it belongs to the project "${owner.container.project}"`;
-  warnOnce(plain(`${current} is ignored: ${reason}`));
+  warnOnce(sanitizeLine(`${current} is ignored: ${reason}`));
   return beside;
 }
 
 const isMember = (details: ContainerDetails): boolean => ![null, 'backend'].includes(recognise(details));
 
 /** Returns a container's entry in the project file, but only for the file's own project: others may have a `db` too. */
-export function saidAs(
+export function serviceConfigOf(
   { path, services, isInCurrentFolder }: ProjectFile,
   details: ContainerDetails,
-): SaidService | undefined {
+): ConfiguredService | undefined {
   const { container, labels } = details;
   const applies =
     labels[folderLabel] === dirname(path) ||
-    path === process.env[chosen.hostsFile] ||
+    path === process.env[startupEnvVars.hostsFile] ||
     (usesCurrentFolder(details) && isInCurrentFolder);
   return applies ? (services[container.service ?? ''] ?? services[container.name]) : undefined;
 }
@@ -93,7 +93,7 @@ export function warnOfUnknownServices(
   const names = [...new Set([...declared, ...containers.map(({ container }) => container.service ?? container.name)])];
   for (const name of Object.keys(services)) {
     if (names.includes(name) || containers.some(({ container }) => container.name === name)) continue;
-    const problem = plain(`there is no service "${name}"${suggest(name, names)}`);
+    const problem = sanitizeLine(`there is no service "${name}"${suggest(name, names)}`);
     warnOnce(describeService?.(name, problem) ?? problem);
   }
 }
@@ -102,9 +102,12 @@ export function warnOfUnknownServices(
  * Labels containers with the system that the project file assigns to them. A container already recognised as that
  * system is left alone, because discovery may know more about it and it may run several systems.
  */
-export const labelled = (said: ProjectFile, containers: readonly ContainerDetails[]): readonly ContainerDetails[] =>
+export const withConfiguredLabels = (
+  configured: ProjectFile,
+  containers: readonly ContainerDetails[],
+): readonly ContainerDetails[] =>
   containers.map((details) => {
-    const system = saidAs(said, details)?.system ?? null;
+    const system = serviceConfigOf(configured, details)?.system ?? null;
     if (system === null || system === recognise(details)) return details;
     return { ...details, labels: { ...details.labels, [systemLabel]: system } };
   });
@@ -117,9 +120,9 @@ export async function listedMembersOf(file: ProjectFile): Promise<Discovered> {
 }
 
 /** Adds the members listed by address. A listed member that was also discovered is queried through its container. */
-export async function withMembers(found: Discovered, said: ProjectFile): Promise<Discovered> {
-  if (Object.keys(said.systems).length === 0) return found;
-  const { access, againMs } = await listedMembersOf(said);
+export async function withListedMembers(found: Discovered, configured: ProjectFile): Promise<Discovered> {
+  if (Object.keys(configured.systems).length === 0) return found;
+  const { access, againMs } = await listedMembersOf(configured);
   const isKnown = ({ system, name }: Member) =>
     found.topology.members.some((member) => member.system === system && member.name === name);
   const others = access.filter(({ member }) => !isKnown(member));
@@ -132,23 +135,26 @@ export async function withMembers(found: Discovered, said: ProjectFile): Promise
 }
 
 /** Returns the project file's connection settings for a member and its PostgreSQL. Ports are container ports. */
-export function doorSaid(
-  said: ProjectFile | null,
+export function listenOverridesOf(
+  configured: ProjectFile | null,
   details: ContainerDetails,
-): { readonly own?: Door; readonly postgres?: Door } {
-  const settings = said === null ? undefined : saidAs(said, details)?.settings;
+): { readonly own?: ListenOverrides; readonly postgres?: ListenOverrides } {
+  const settings = configured === null ? undefined : serviceConfigOf(configured, details)?.settings;
   if (settings === undefined) return {};
   const { postgres } = settings;
-  return { own: doorIn(settings), ...(postgres === undefined ? {} : { postgres: doorIn(postgres) }) };
+  return {
+    own: toListenOverrides(settings),
+    ...(postgres === undefined ? {} : { postgres: toListenOverrides(postgres) }),
+  };
 }
 
-type Door = {
+type ListenOverrides = {
   readonly port?: number;
   readonly tls?: boolean;
   readonly database?: string;
   readonly credentials: Partial<Credentials>;
 };
-const doorIn = ({ port, tls, database, user, password }: Settings): Door => ({
+const toListenOverrides = ({ port, tls, database, user, password }: ConfiguredSettings): ListenOverrides => ({
   ...(port === undefined ? {} : { port }),
   ...(tls === undefined ? {} : { tls }),
   ...(database === undefined ? {} : { database }),
@@ -159,5 +165,10 @@ const doorIn = ({ port, tls, database, user, password }: Settings): Door => ({
 });
 
 /** Applies the project file's overrides to discovered settings. */
-export const asSaid = <Found extends { readonly credentials: Credentials }>(found: Found, said?: Door): Found =>
-  said === undefined ? found : { ...found, ...said, credentials: { ...found.credentials, ...said.credentials } };
+export const applyListenOverrides = <Found extends { readonly credentials: Credentials }>(
+  found: Found,
+  configured?: ListenOverrides,
+): Found =>
+  configured === undefined
+    ? found
+    : { ...found, ...configured, credentials: { ...found.credentials, ...configured.credentials } };

@@ -3,16 +3,16 @@ import { isVerifying } from '../../base/ssl-modes.ts';
 import { isTunnel } from '../../base/topology.ts';
 import type { Access } from '../../engine/types.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
-import type { Finding, ServerFiles } from './finding.ts';
+import type { Discovery, ServerFiles } from './finding.ts';
 import { parseCertificates } from './ssl-policy.ts';
 
 /** The ports on which a member's configuration enables TLS, each with the CAs that verify the server, if any. */
-export type Servers = Readonly<Partial<Record<'own' | 'postgres', { readonly ca: readonly string[] | undefined }>>>;
+export type ServerTrust = Readonly<Partial<Record<'own' | 'postgres', { readonly ca: readonly string[] | undefined }>>>;
 
-export async function readServers(
+export async function readServerTrust(
   { own, postgres }: Readonly<Partial<Record<'own' | 'postgres', ServerFiles | null>>>,
   read: ReadFile,
-): Promise<Servers> {
+): Promise<ServerTrust> {
   return {
     ...(own ? { own: { ca: await readServerCa(own, read) } } : {}),
     ...(postgres ? { postgres: { ca: await readServerCa(postgres, read) } } : {}),
@@ -20,7 +20,7 @@ export async function readServers(
 }
 
 /** Fallback while a member's files are unreadable: if its command or environment names a CA, no server is trusted. */
-export async function unreadServers(find: Finding, config: MemberConfig): Promise<Servers> {
+export async function fallbackServerTrust(find: Discovery, config: MemberConfig): Promise<ServerTrust> {
   const { own, postgres } = (await find.serverFiles?.(config, async () => null)) ?? {};
   const trust = ({ clientCa, serverCa }: ServerFiles) => ({ ca: (serverCa ?? clientCa) === null ? undefined : [] });
   return { ...(own ? { own: trust(own) } : {}), ...(postgres ? { postgres: trust(postgres) } : {}) };

@@ -10,7 +10,7 @@ import type { Access, Endpoint, SslPolicy } from '../../engine/types.ts';
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** The TLS-related facts about one of a member's ports. */
-export type Listener = {
+export type PortTlsConfig = {
   /** Whether its configuration turns TLS on. */
   readonly hasTls: boolean;
   /** The CAs (PEM) in the member's own configuration that verify the server; empty if they could not be read. */
@@ -29,7 +29,7 @@ export type Listener = {
  * Decides how a port is secured: flags override the project file, which overrides libpq's variables, which override the
  * member's own CA. undefined: nothing is configured. @throws StackError `usage`
  */
-export async function sslPolicyOf(listener: Listener, env: Env = process.env): Promise<SslPolicy | undefined> {
+export async function sslPolicyOf(listener: PortTlsConfig, env: Env = process.env): Promise<SslPolicy | undefined> {
   const { hasTls, settings, defaults, usesLibpqDefaults = false, hostNames } = listener;
   const flags = settingsFrom(env[sslVariables.mode], env[sslVariables.rootCert], '--sslmode');
   const libpq = usesLibpqDefaults ? settingsFrom(env.PGSSLMODE, env.PGSSLROOTCERT, 'PGSSLMODE') : {};
@@ -97,7 +97,11 @@ export const usesTls = (ssl: SslPolicy | undefined, hasTls: boolean): boolean =>
  * Sets the SSL policy for a proxy port that forwards TCP to any of these PostgreSQL servers. The policy accepts every
  * certificate that is valid for one of the servers, and also the proxy's own host names.
  */
-export function throughProxy(endpoint: Endpoint | null, proxy: Access, servers: readonly Access[]): Endpoint | null {
+export function withProxySslPolicy(
+  endpoint: Endpoint | null,
+  proxy: Access,
+  servers: readonly Access[],
+): Endpoint | null {
   const policies = servers.flatMap(({ postgres }) => (postgres?.endpoint ? [postgres.endpoint.ssl] : []));
   const known = policies.filter((policy) => policy !== undefined);
   const weakest = known.find(({ ca }) => ca === undefined) ?? known.find(({ mode }) => !isVerifying(mode)) ?? known[0];

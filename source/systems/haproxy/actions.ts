@@ -1,15 +1,15 @@
 import { StackError } from '../../base/errors.ts';
-import { list, plain } from '../../base/format.ts';
+import { list, sanitizeLine } from '../../base/format.ts';
 import { untilDisplayed, withRollback } from '../kit/actions/rollback.ts';
-import { settleFirst } from '../kit/actions/settle-first.ts';
-import { wayTo } from '../kit/actions/targets.ts';
-import { previewOf, refusal } from '../kit/preview.ts';
-import type { Action, Given, Running, Seen, Target } from '../kit/types.ts';
+import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
+import { findMemberAccess } from '../kit/actions/targets.ts';
+import { previewOf, refusedPreview } from '../kit/preview.ts';
+import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../kit/types.ts';
 import { actionsFor, formOf, labelOf, readServer, restoreState, restoreStep, setAdminState } from './admin-state.ts';
 import { type AdminState, adminStateOf, type HaproxyRoute, type HaproxyServer } from './claim.ts';
 import type { ServerName } from './drains.ts';
 
-type Order = {
+type AdminActionSpec = {
   readonly id: string;
   readonly label: string;
   readonly does: string;
@@ -18,7 +18,7 @@ type Order = {
   readonly result: string;
 };
 
-const orders: readonly Order[] = [
+const adminActionSpecs: readonly AdminActionSpec[] = [
   {
     id: 'haproxy.drain',
     label: 'Drain a server',
@@ -46,30 +46,30 @@ const orders: readonly Order[] = [
   },
 ];
 
-type Place = { readonly route: HaproxyRoute; readonly server: HaproxyServer };
+type BackendServer = { readonly route: HaproxyRoute; readonly server: HaproxyServer };
 
-const placesOf = ({ member }: Pick<Target, 'member'>, { snapshot }: Seen): readonly Place[] =>
+const backendServersOf = ({ member }: Pick<Target, 'member'>, { snapshot }: StackState): readonly BackendServer[] =>
   (snapshot.haproxy?.find(({ name }) => name === member)?.reading.value?.routes ?? []).flatMap((route) =>
     route.servers.map((server) => ({ route, server })),
   );
 
 /** Formats `primary/patroni1`, as in HAProxy's own commands. */
-const nameOf = ({ route, server }: Place): string => `${route.name}/${server.name}`;
+const nameOf = ({ route, server }: BackendServer): string => `${route.name}/${server.name}`;
 
-const chosen = ({ targets: [target], input }: Given, seen: Seen): Place | null =>
-  placesOf(target ?? { member: null }, seen).find((place) => nameOf(place) === input.trim()) ?? null;
+const selectedServer = ({ targets: [target], input }: ActionContext, seen: StackState): BackendServer | null =>
+  backendServersOf(target ?? { member: null }, seen).find((entry) => nameOf(entry) === input.trim()) ?? null;
 
-const serverNameOf = ({ route, server }: Place): ServerName => ({ backend: route.name, server: server.name });
+const serverNameOf = ({ route, server }: BackendServer): ServerName => ({ backend: route.name, server: server.name });
 
-async function run(running: Running, { action: state, result }: Order): Promise<string> {
+async function run(running: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
   const { means, targets, seen } = running;
-  const [place, member] = [chosen(running, means.seen() ?? seen), targets[0]?.member ?? ''];
+  const [entry, member] = [selectedServer(running, means.seen() ?? seen), targets[0]?.member ?? ''];
   const missing = new StackError('precondition', `${member} no longer has that server`);
-  if (place === null) throw missing;
-  const name = serverNameOf(place);
+  if (entry === null) throw missing;
+  const name = serverNameOf(entry);
   // Re-enabling a server uses neither the journal nor its lock, so that nothing can block it.
-  if (state !== 'ready') await settleFirst(means);
-  const access = await wayTo(means, 'haproxy', member);
+  if (state !== 'ready') await undoLeftoverChanges(means);
+  const access = await findMemberAccess(means, 'haproxy', member);
   const before = await readServer(access, name);
   if (before === null) throw missing;
   const apply = () => setAdminState(access, name, before, state);
@@ -78,35 +78,35 @@ async function run(running: Running, { action: state, result }: Order): Promise<
   const after = await (state === 'ready'
     ? apply()
     : withRollback(means, { what, steps, undo: (step) => restoreState(access, step) }, apply));
-  await untilDisplayed(running, (now) => adminStateOf(chosen(running, now)?.server ?? before) === state);
+  await untilDisplayed(running, (now) => adminStateOf(selectedServer(running, now)?.server ?? before) === state);
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
   return `${labelOf(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its check' : ''}`;
 }
 
-export const haproxyActions: readonly Action[] = orders.map((order) => ({
-  id: order.id,
-  label: order.label,
-  does: order.does,
+export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
+  id: spec.id,
+  label: spec.label,
+  does: spec.does,
   scope: 'member',
   system: 'haproxy',
-  danger: order.action === 'ready' ? 'safe' : 'disrupts',
+  danger: spec.action === 'ready' ? 'safe' : 'disrupts',
   many: false,
   ask: { what: 'Backend and server', hint: 'primary/patroni1', initial: '' },
-  unavailable: (target, seen) => (placesOf(target, seen).length === 0 ? 'it does not tell its servers' : null),
+  unavailable: (target, seen) => (backendServersOf(target, seen).length === 0 ? 'it does not tell its servers' : null),
   async preview(given) {
-    const place = chosen(given, given.seen);
-    if (place === null) {
+    const entry = selectedServer(given, given.seen);
+    if (entry === null) {
       const [target] = given.targets;
-      const there = target === undefined ? [] : placesOf(target, given.seen).map(nameOf);
-      return refusal(`there is no ${plain(given.input)}; there are ${list(there.map(plain))}`);
+      const available = target === undefined ? [] : backendServersOf(target, given.seen).map(nameOf);
+      return refusedPreview(`there is no ${sanitizeLine(given.input)}; there are ${list(available.map(sanitizeLine))}`);
     }
     return previewOf({
-      effects: [order.effect(plain(nameOf(place)), place.server.sessions)],
-      literal: actionsFor(place.server, order.action).map(
-        (action) => `POST ${plain(formOf(serverNameOf(place), action))}   # to its statistics page`,
+      effects: [spec.effect(sanitizeLine(nameOf(entry)), entry.server.sessions)],
+      literal: actionsFor(entry.server, spec.action).map(
+        (action) => `POST ${sanitizeLine(formOf(serverNameOf(entry), action))}   # to its statistics page`,
       ),
-      choices: [{ id: 'go', label: order.label.toLowerCase() }],
+      choices: [{ id: 'go', label: spec.label.toLowerCase() }],
     });
   },
-  run: (running) => run(running, order),
+  run: (running) => run(running, spec),
 }));

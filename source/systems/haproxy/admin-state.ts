@@ -1,8 +1,8 @@
 import { StackError } from '../../base/errors.ts';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import type { Access } from '../../engine/types.ts';
 import { undoInMemory } from '../kit/actions/rollback.ts';
-import { keepConnection, subjectOf } from '../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import type { SystemUndo } from '../kit/types.ts';
 import { type AdminState, adminStateOf, type HaproxyServer, hidesAdminState } from './claim.ts';
 import type { ServerName } from './drains.ts';
@@ -10,22 +10,28 @@ import { isDenied, openStatistics, type Statistics } from './statistics.ts';
 
 const timeoutMs = 6_000;
 
-export const labelOf = ({ backend, server }: ServerName): string => plain(`${backend}/${server}`);
+export const labelOf = ({ backend, server }: ServerName): string => sanitizeLine(`${backend}/${server}`);
 
 export const formOf = ({ backend, server }: ServerName, action: string): string =>
   new URLSearchParams({ s: server, action, b: backend }).toString();
 
 /** Runs one request on a new connection, within a timeout. @throws StackError */
-async function withPage<T>(access: Access, ask: (page: Statistics) => Promise<T>): Promise<T> {
+async function withStatsPage<T>(access: Access, request: (page: Statistics) => Promise<T>): Promise<T> {
   const { member, endpoint } = access;
   const subject = subjectOf(member.name, endpoint);
-  const probe = keepConnection({ subject, endpoint, deadlineMs: timeoutMs, open: () => openStatistics(access), ask });
+  const probe = createPersistentProbe({
+    subject,
+    endpoint,
+    deadlineMs: timeoutMs,
+    open: () => openStatistics(access),
+    ask: request,
+  });
   return probe.ask().finally(() => probe.close());
 }
 
 /** Reads a server's current state; null if HAProxy has no server of that name. @throws StackError */
 export async function readServer(access: Access, { backend, server }: ServerName): Promise<HaproxyServer | null> {
-  const { routes } = await withPage(access, (page) => page.read());
+  const { routes } = await withStatsPage(access, (page) => page.read());
   return routes.find(({ name }) => name === backend)?.servers.find(({ name }) => name === server) ?? null;
 }
 
@@ -49,12 +55,13 @@ export async function setAdminState(
   for (const action of actionsFor(before, state)) {
     // Without a health check, nothing would mark the server as up again.
     if (action === 'hdown' && (await readServer(access, name))?.check == null) continue;
-    await withPage(access, (page) => page.order(formOf(name, action)));
-    if (action !== 'hdown') await withPage(access, ({ drains }) => drains[action === 'drain' ? 'add' : 'delete'](name));
+    await withStatsPage(access, (page) => page.order(formOf(name, action)));
+    if (action !== 'hdown')
+      await withStatsPage(access, ({ drains }) => drains[action === 'drain' ? 'add' : 'delete'](name));
   }
   const after = await readServer(access, name);
   if (after !== null && adminStateOf(after) === state) return after;
-  const reported = plain(after?.status ?? 'missing');
+  const reported = sanitizeLine(after?.status ?? 'missing');
   throw new StackError(
     'rejected',
     `${access.member.name} accepted "${state}" but reports ${labelOf(name)} as ${reported}`,

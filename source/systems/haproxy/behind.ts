@@ -1,10 +1,10 @@
 import { memberAt } from '../../base/members.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { Below } from '../system.ts';
+import type { DependencyAssessments } from '../system.ts';
 import type { HaproxyRoute, HaproxyServer } from './claim.ts';
 
 /** Maps the servers of an HAProxy backend to database members, and identifies the leader among them. */
-export type Behind = {
+export type BackendDatabases = {
   /** Returns the member name of a server, or its HAProxy name if it matches no member. */
   readonly nameOf: (server: HaproxyServer) => string;
   /** Null if none of the servers is a known leader. */
@@ -13,13 +13,19 @@ export type Behind = {
 
 type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 
-export function behind({ servers }: HaproxyRoute, { patroni, redis }: Snapshot, below: Below): Behind {
+export function backendDatabasesOf(
+  { servers }: HaproxyRoute,
+  { patroni, redis }: Snapshot,
+  dependencyReports: DependencyAssessments,
+): BackendDatabases {
   const databases: readonly (readonly Addressed[])[] = [patroni ?? [], redis ?? []];
   const memberOf = ({ address, name }: HaproxyServer) =>
     databases.flatMap((members) => memberAt(members, address) ?? memberAt(members, name) ?? [])[0];
   const leaders = [
-    ...[below.patroni?.report, ...(below.patroni?.others ?? [])].map((report) => report?.leader),
-    ...[below.redis?.report, ...(below.redis?.others ?? [])].map((report) => report?.master),
+    ...[dependencyReports.patroni?.report, ...(dependencyReports.patroni?.others ?? [])].map(
+      (report) => report?.leader,
+    ),
+    ...[dependencyReports.redis?.report, ...(dependencyReports.redis?.others ?? [])].map((report) => report?.master),
   ];
   return {
     nameOf: (server) => memberOf(server)?.name ?? server.name,

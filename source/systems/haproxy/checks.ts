@@ -1,12 +1,12 @@
-import type { Wants } from './configuration.ts';
-import { argumentsOf, type Line, optionOf } from './sections.ts';
+import type { BackendRole } from './configuration.ts';
+import { argumentsOf, type HaproxyConfigLine, optionOf } from './sections.ts';
 
 /** Returns the role that passes a backend's health check. The last `option` that names a check type wins. */
-export function rolePassedBy(lines: readonly Line[]): Wants {
+export function rolePassedBy(lines: readonly HaproxyConfigLine[]): BackendRole {
   const [kind, ...request] = argumentsOf(lines, 'option').findLast(([name = '']) => /(chk|-check)$/.test(name)) ?? [];
   if (kind !== 'httpchk') return redisRole(lines);
-  const sent = argumentsOf(lines, 'http-check', 'send').flatMap((words) => optionOf(words, 'uri') ?? []);
-  const role = patroniRole(sent.at(-1) ?? request.find((word) => word.startsWith('/')) ?? '/');
+  const sent = argumentsOf(lines, 'http-check', 'send').flatMap((args) => optionOf(args, 'uri') ?? []);
+  const role = patroniRole(sent.at(-1) ?? request.find((arg) => arg.startsWith('/')) ?? '/');
   // A check that expects a failure status passes all other members, including those that are not running.
   const expected = argumentsOf(lines, 'http-check', 'expect').map(expectationOf).at(-1);
   const isInverted = expected?.match === 'status' && expected.pattern === (expected.isNegated ? '200' : '503');
@@ -14,15 +14,15 @@ export function rolePassedBy(lines: readonly Line[]): Wants {
 }
 
 /** Patroni's REST API returns 200 for these paths only in the corresponding role (patroni docs/rest_api.rst). */
-function patroniRole(path: string): Wants {
+function patroniRole(path: string): BackendRole {
   if (/^\/(primary|master|leader|read-write|)(\?|$)/.test(path)) return 'writes';
   return /^\/(replica|read-only|sync|async|quorum)/.test(path) ? 'reads' : null;
 }
 
 /** Any `expect` may name the role, not just the last: the manual's Redis check ends with QUIT ("option tcp-check"). */
-function redisRole(lines: readonly Line[]): Wants {
-  const roles = argumentsOf(lines, 'tcp-check', 'expect').flatMap((words): Wants[] => {
-    const { match, pattern, isNegated } = expectationOf(words);
+function redisRole(lines: readonly HaproxyConfigLine[]): BackendRole {
+  const roles = argumentsOf(lines, 'tcp-check', 'expect').flatMap((args): BackendRole[] => {
+    const { match, pattern, isNegated } = expectationOf(args);
     const text = match === 'binary' ? Buffer.from(pattern, 'hex').toString() : pattern;
     const [isMaster, isReplica] = [text.includes('role:master'), /role:slave|master_link_status:up/.test(text)];
     if (isMaster === isReplica || (isNegated && !text.includes('role:'))) return [];
@@ -35,20 +35,24 @@ function redisRole(lines: readonly Line[]): Wants {
 const expectOptions = /^(comment|min-recv|ok-status|error-status|tout-status|on-success|on-error|status-code)$/;
 
 /** `expect [options] [!] <match> <pattern>` */
-function expectationOf(words: Line): { readonly match: string; readonly pattern: string; readonly isNegated: boolean } {
+function expectationOf(args: HaproxyConfigLine): {
+  readonly match: string;
+  readonly pattern: string;
+  readonly isNegated: boolean;
+} {
   let at = 0;
   let isNegated = false;
-  for (; words[at] === '!' || expectOptions.test(words[at] ?? ''); at += words[at] === '!' ? 1 : 2) {
-    if (words[at] === '!') isNegated = !isNegated;
+  for (; args[at] === '!' || expectOptions.test(args[at] ?? ''); at += args[at] === '!' ? 1 : 2) {
+    if (args[at] === '!') isNegated = !isNegated;
   }
-  return { match: words[at] ?? '', pattern: words[at + 1] ?? '', isNegated };
+  return { match: args[at] ?? '', pattern: args[at + 1] ?? '', isNegated };
 }
 
 /**
  * The longest a server that is down takes to come up: `downinter` until the first check, then `fastinter` between the rest of the
  * `rise` checks. Both default to `inter` (configuration manual, "inter").
  */
-export function timeToRiseMs(options: Line): number {
+export function timeToRiseMs(options: HaproxyConfigLine): number {
   const interval = (name: string): number => durationMs(optionOf(options, name) ?? optionOf(options, 'inter'));
   return interval('downinter') + ((Number(optionOf(options, 'rise')) || 2) - 1) * interval('fastinter');
 }

@@ -1,5 +1,5 @@
 import { failure } from '../kit/failures.ts';
-import type { HaproxyConfiguration, RouteConfiguration, Wants } from './configuration.ts';
+import type { BackendRole, HaproxyConfiguration, RouteConfiguration } from './configuration.ts';
 
 export type HaproxyServer = {
   readonly name: string;
@@ -20,21 +20,21 @@ export type HaproxyServer = {
 /** One HAProxy backend with its servers and sessions. */
 export type HaproxyRoute = {
   readonly name: string;
-  readonly wants: Wants;
+  readonly wants: BackendRole;
   readonly sessions: number;
   readonly queued: number;
   readonly servers: readonly HaproxyServer[];
   readonly inAfterMs: number | null;
 };
 
-export type HaproxyClaim = { readonly routes: readonly HaproxyRoute[] };
+export type HaproxyStatus = { readonly routes: readonly HaproxyRoute[] };
 
 /** Parses the CSV of `show stat`, whose first line names the fields (HAProxy management guide, 9.1 "CSV format"). */
 export function parseStats(
   csv: string,
   { routes }: Pick<HaproxyConfiguration, 'routes'>,
   subject: string,
-): HaproxyClaim {
+): HaproxyStatus {
   const [head = '', ...lines] = csv.split('\n');
   if (!head.startsWith('# pxname,svname,')) throw failure('garbage', subject, undefined, 'no statistics');
   const names = head.slice(2).split(',');
@@ -81,7 +81,7 @@ const fieldsOf = (line: string): readonly string[] =>
 export const getsTraffic = ({ status }: HaproxyServer): boolean => /^(UP|no check)/.test(status);
 
 /** Returns the servers that get new sessions. A backup is used only if no other server is up. */
-export function receivers({ servers }: HaproxyRoute): readonly HaproxyServer[] {
+export function activeServersOf({ servers }: HaproxyRoute): readonly HaproxyServer[] {
   const up = servers.filter(getsTraffic);
   const first = up.filter(({ backup }) => !backup);
   return first.length > 0 ? first : up.slice(0, 1);

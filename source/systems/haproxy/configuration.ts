@@ -1,18 +1,25 @@
 import type { ServerFiles } from '../find/finding.ts';
 import { rolePassedBy, timeToRiseMs } from './checks.ts';
-import { type Listener, listenersOf } from './listeners.ts';
-import { argumentsOf, type Env, type Line, optionOf, type Section, sectionsOf } from './sections.ts';
+import { type HaproxyListener, listenersOf } from './listeners.ts';
+import {
+  argumentsOf,
+  type Env,
+  type HaproxyConfigLine,
+  type HaproxySection,
+  optionOf,
+  sectionsOf,
+} from './sections.ts';
 
 /**
  * The parts of haproxy.cfg that the statistics lack: the stats endpoint, each backend's health check, and how long a
  * change takes to be noticed (configuration manual, 2.2 "Quoting and escaping", 4.2 "stats", "option httpchk", 5.2).
  */
 export type HaproxyConfiguration = {
-  readonly stats: StatsDoor | null;
+  readonly stats: StatsListenConfig | null;
   readonly routes: Readonly<Record<string, RouteConfiguration>>;
 };
 
-export type StatsDoor = {
+export type StatsListenConfig = {
   readonly port: number;
   readonly tls: boolean;
   /** The `crt` and `ca-file` of the `bind` line; present only if it names a CA. */
@@ -24,10 +31,10 @@ export type StatsDoor = {
 };
 
 /** The role that passes a backend's check: the primary (`writes`) or replicas (`reads`); null if any or unknown. */
-export type Wants = 'writes' | 'reads' | null;
+export type BackendRole = 'writes' | 'reads' | null;
 
 export type RouteConfiguration = {
-  readonly wants: Wants;
+  readonly wants: BackendRole;
   /** Maps each server name to its address and port. */
   readonly servers: Readonly<Record<string, string>>;
   /** Maximum time until a server that passes its checks gets traffic, in ms. */
@@ -49,9 +56,9 @@ export function parseHaproxy(text: string, env: Env): HaproxyConfiguration {
 }
 
 /** Finds the stats endpoint, preferring a proxy with its own `stats` lines. Those of `defaults` apply only in HTTP mode. */
-function statsOf(sections: readonly Section[]): StatsDoor | null {
-  const hasStats = (lines: readonly Line[]) => argumentsOf(lines, 'stats').length > 0;
-  const isHttp = ({ lines }: Section) => argumentsOf(lines, 'mode').at(-1)?.[0] === 'http';
+function statsOf(sections: readonly HaproxySection[]): StatsListenConfig | null {
+  const hasStats = (lines: readonly HaproxyConfigLine[]) => argumentsOf(lines, 'stats').length > 0;
+  const isHttp = ({ lines }: HaproxySection) => argumentsOf(lines, 'mode').at(-1)?.[0] === 'http';
   const candidates = [
     ...sections.filter(({ ownLines }) => hasStats(ownLines)),
     ...sections.filter((section) => hasStats(section.lines) && isHttp(section)),
@@ -63,7 +70,7 @@ function statsOf(sections: readonly Section[]): StatsDoor | null {
   return null;
 }
 
-function statsAt({ lines, ownLines }: Section, { port, options }: Listener): StatsDoor {
+function statsAt({ lines, ownLines }: HaproxySection, { port, options }: HaproxyListener): StatsListenConfig {
   // A proxy's own `stats` lines replace those of its defaults as a whole (src/cfgparse-listen.c).
   const source = argumentsOf(ownLines, 'stats').length > 0 ? ownLines : lines;
   const [, username = null, password = null] =
@@ -79,9 +86,9 @@ function statsAt({ lines, ownLines }: Section, { port, options }: Listener): Sta
   };
 }
 
-type Server = { readonly name: string; readonly address: string; readonly options: Line };
+type Server = { readonly name: string; readonly address: string; readonly options: HaproxyConfigLine };
 
-function routeOf(section: Section, all: readonly Section[]): RouteConfiguration | null {
+function routeOf(section: HaproxySection, all: readonly HaproxySection[]): RouteConfiguration | null {
   const servers = serversOf(section);
   if (servers.length === 0) return null;
   const disabled = servers.filter(({ options }) => options.lastIndexOf('disabled') > options.lastIndexOf('enabled'));
@@ -95,7 +102,7 @@ function routeOf(section: Section, all: readonly Section[]): RouteConfiguration 
 }
 
 /** Lists a section's servers, each with the options of the preceding `default-server` lines followed by its own. */
-function serversOf({ lines }: Section): readonly Server[] {
+function serversOf({ lines }: HaproxySection): readonly Server[] {
   return lines.flatMap(([keyword, name = '', ...rest], at) => {
     if (keyword !== 'server' && keyword !== 'server-template') return [];
     const [address = '', ...own] = keyword === 'server' ? rest : rest.slice(1);

@@ -1,6 +1,6 @@
-import { duration, plain } from '../../base/format.ts';
+import { duration, sanitizeLine } from '../../base/format.ts';
 import type { Check } from '../kit/check.ts';
-import { claimsOf } from '../kit/facts-seen.ts';
+import { probeResultsOf } from '../kit/facts-seen.ts';
 import type { Examination } from '../system.ts';
 
 const manual = 'https://docs.haproxy.org/3.0/configuration.html';
@@ -14,15 +14,15 @@ const checks: readonly Check[] = [
     mend: 'Ask more often: default-server inter 1s fall 2 rise 1, without a longer downinter or fastinter.',
     source: `${manual}#5.2-inter; Patroni's ttl`,
     find(facts) {
-      const settings = claimsOf(facts, 'patroni').flatMap(({ claim }) => claim.settings ?? [])[0];
+      const settings = probeResultsOf(facts, 'patroni').flatMap(({ claim }) => claim.settings ?? [])[0];
       if (settings === undefined) return [];
-      return claimsOf(facts, 'haproxy').flatMap(({ member, claim }) =>
+      return probeResultsOf(facts, 'haproxy').flatMap(({ member, claim }) =>
         claim.routes
           .filter(({ wants, inAfterMs }) => wants === 'writes' && (inAfterMs ?? 0) > settings.ttlMs)
           .map((route) => ({
             level: 'warning' as const,
             subject: member,
-            text: `${plain(route.name)} takes ${duration(route.inAfterMs)} to send writes to a new leader; Patroni elects one within ${duration(settings.ttlMs)}`,
+            text: `${sanitizeLine(route.name)} takes ${duration(route.inAfterMs)} to send writes to a new leader; Patroni elects one within ${duration(settings.ttlMs)}`,
             how: 'inter, downinter, fastinter and rise in its configuration',
           })),
       );

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { stackDir, writePrivately } from '../../engine/state-dir.ts';
 import type { Access } from '../../engine/types.ts';
 import { codeOf } from '../kit/failures.ts';
-import { adminStateOf, type HaproxyClaim, type HaproxyServer, hidesAdminState } from './claim.ts';
+import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState } from './claim.ts';
 
 export type ServerName = { readonly backend: string; readonly server: string };
 
@@ -36,11 +36,11 @@ export function openDrains({ member, endpoint }: Access, readStartTime: () => Pr
       await Promise.all((await list()).filter((file) => file.startsWith(keyOf(name))).map(remove));
     },
     /** Marks the drained servers that are DOWN, and forgets drains that have visibly ended. */
-    async annotate(read: () => Promise<HaproxyClaim>): Promise<HaproxyClaim> {
+    async annotate(read: () => Promise<HaproxyStatus>): Promise<HaproxyStatus> {
       // List the files first, so that statistics read before a drain cannot delete its file.
       const files = (await list()).filter((file) => /-\d+$/.test(file));
-      const claim = await read();
-      if (files.length === 0) return claim;
+      const stats = await read();
+      if (files.length === 0) return stats;
       const startedAt = await readStartTime();
       const current = files.filter((file) => Math.abs(Number(file.split('-')[1]) - startedAt) <= startToleranceMs);
       const kept = new Set<string>();
@@ -50,7 +50,7 @@ export function openDrains({ member, endpoint }: Access, readStartTime: () => Pr
         kept.add(file);
         return { ...server, isDrained: true };
       };
-      const routes = claim.routes.map((route) => ({
+      const routes = stats.routes.map((route) => ({
         ...route,
         servers: route.servers.map((server) => mark(route.name, server)),
       }));

@@ -1,12 +1,16 @@
 import { posix } from 'node:path';
-import { firstOf, type ReadFile } from '../find/config.ts';
+import { type ReadFile, readFirstExisting } from '../find/config.ts';
 
-const usual = ['/usr/local/etc/haproxy/haproxy.cfg', '/etc/haproxy/haproxy.cfg', '/bitnami/haproxy/conf/haproxy.cfg'];
+const defaultPaths = [
+  '/usr/local/etc/haproxy/haproxy.cfg',
+  '/etc/haproxy/haproxy.cfg',
+  '/bitnami/haproxy/conf/haproxy.cfg',
+];
 
 /** The text of all configuration files that the command line names, in order; null if none can be read. */
 export async function readConfiguration(args: readonly string[], read: ReadFile): Promise<string | null> {
   const paths = pathsIn(args);
-  if (paths.length === 0) return firstOf(usual, read);
+  if (paths.length === 0) return readFirstExisting(defaultPaths, read);
   const texts = (await Promise.all(paths.map((path) => readPath(path, read)))).flat().filter((text) => text !== null);
   return texts.length === 0 ? null : texts.join('\n');
 }

@@ -1,7 +1,7 @@
-import { type Finding, nobody } from '../find/finding.ts';
+import { type Discovery, noCredentials } from '../find/finding.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
-export const haproxyFinding: Finding = {
+export const haproxyDiscovery: Discovery = {
   runs: ({ program }) => program === 'haproxy' || program === 'haproxy-systemd-wrapper',
   words: ['haproxy'],
 
@@ -17,6 +17,12 @@ export const haproxyFinding: Finding = {
     const { stats, routes } = (file ?? { stats: null, routes: {} }) as HaproxyConfiguration;
     if (stats === null) return null;
     const { port, tls, uri, username, password } = stats;
-    return { port, tls, path: uri, credentials: password === null ? nobody : { username, password }, told: routes };
+    return {
+      port,
+      tls,
+      path: uri,
+      credentials: password === null ? noCredentials : { username, password },
+      told: routes,
+    };
   },
 };

@@ -1,16 +1,20 @@
-import { argumentsOf, type Line, type Section } from './sections.ts';
+import { argumentsOf, type HaproxyConfigLine, type HaproxySection } from './sections.ts';
 
 /** One port of a `bind` line, with the options of that line. */
-export type Listener = { readonly port: number; readonly options: Line; readonly isLoopback: boolean };
+export type HaproxyListener = {
+  readonly port: number;
+  readonly options: HaproxyConfigLine;
+  readonly isLoopback: boolean;
+};
 
 /**
  * Lists the ports on which clients reach a proxy: its own `bind`s and those of frontends that route to it. Definite
  * ones come first, then those whose condition depends on more than the port (manual, "use_backend" and
  * "default_backend").
  */
-export function listenersOf(target: Section, all: readonly Section[]): readonly Listener[] {
-  const certain: Listener[] = [];
-  const possible: Listener[] = [];
+export function listenersOf(target: HaproxySection, all: readonly HaproxySection[]): readonly HaproxyListener[] {
+  const certain: HaproxyListener[] = [];
+  const possible: HaproxyListener[] = [];
   for (const frontend of all) {
     for (const listener of bindsOf(frontend)) {
       const rules = argumentsOf(frontend.lines, 'use_backend').map(([backend, ...condition]) => ({
@@ -32,11 +36,11 @@ export function listenersOf(target: Section, all: readonly Section[]): readonly 
   return [certain, possible].flatMap((some) => some.toSorted((a, b) => Number(a.isLoopback) - Number(b.isLoopback)));
 }
 
-const isBackend = ({ kind, name }: Section, chosen: string | null | undefined): boolean =>
+const isBackend = ({ kind, name }: HaproxySection, chosen: string | null | undefined): boolean =>
   kind !== 'frontend' && name === chosen;
 
 /** Parses `bind :80,10.0.0.1:8000-8010 ssl`. A range yields its first port; Unix sockets are skipped. */
-const bindsOf = ({ ownLines }: Section): readonly Listener[] =>
+const bindsOf = ({ ownLines }: HaproxySection): readonly HaproxyListener[] =>
   argumentsOf(ownLines, 'bind').flatMap(([addresses = '', ...options]) =>
     addresses.split(',').flatMap((address) => {
       const port = /:(\d+)(?:-\d+)?$/.exec(address)?.[1];
@@ -46,7 +50,7 @@ const bindsOf = ({ ownLines }: Section): readonly Listener[] =>
   );
 
 /** Whether `if …` or `unless …` holds for connections to a port; null if that depends on anything else. */
-function appliesTo(port: number, [keyword, ...terms]: Line, { lines }: Section): boolean | null {
+function appliesTo(port: number, [keyword, ...terms]: HaproxyConfigLine, { lines }: HaproxySection): boolean | null {
   if (keyword === undefined) return true;
   const [name = ''] = terms;
   const isAnonymous = name === '{' && terms.indexOf('}') === terms.length - 1;

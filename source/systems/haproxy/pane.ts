@@ -1,10 +1,10 @@
 import { count } from '../../base/format.ts';
-import { keep } from '../../text/filter.ts';
+import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { latencyColumn, memberColumn, memberTable, type SystemPane } from '../kit/pane.ts';
-import { type HaproxyRow, sends, writesTo } from './rules.ts';
+import { describeRoutes, describeWriteTargets, type HaproxyRow } from './rules.ts';
 
 export const haproxyPane: SystemPane = {
   title: 'haproxy',
@@ -13,11 +13,11 @@ export const haproxyPane: SystemPane = {
   present: (report) => report.haproxy != null,
   content(view, options) {
     const members = view.report.haproxy?.members ?? [];
-    const writes = writesTo(members);
-    const rows = keep(options.filter, members, (row) => `${row.name} ${sends(row)} ${row.container}`);
+    const writes = describeWriteTargets(members);
+    const rows = applyFilter(options.filter, members, (row) => `${row.name} ${describeRoutes(row)} ${row.container}`);
     return {
       level: view.report.haproxy?.verdict ?? 'ok',
-      facts: writes === null ? [] : [span(clean(writes), writes === 'writes to nobody' ? 'bad' : 'plain')],
+      facts: writes === null ? [] : [span(sanitizeText(writes), writes === 'writes to nobody' ? 'bad' : 'plain')],
       sections: [memberTable('haproxy', { columns, rows }, view, options)],
       empty: members.length === 0 ? 'no haproxy in this stack' : 'no member matches',
     };
@@ -33,8 +33,8 @@ const columns: readonly Column<HaproxyRow>[] = [
     width: 20,
     grows: { by: 'room', max: 60 },
     keep: 90,
-    cell: (row) => clean(sends(row)) || '–',
-    sort: sends,
+    cell: (row) => sanitizeText(describeRoutes(row)) || '–',
+    sort: describeRoutes,
   },
   {
     id: 'sessions',

@@ -1,11 +1,11 @@
 import type { Access } from '../../engine/types.ts';
-import { keepConnection, subjectOf } from '../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import type { Probe } from '../kit/probe.ts';
-import type { HaproxyClaim } from './claim.ts';
+import type { HaproxyStatus } from './claim.ts';
 import { openStatistics } from './statistics.ts';
 
-export const openHaproxyProbe = (access: Access, deadlineMs: number): Probe<HaproxyClaim> =>
-  keepConnection({
+export const openHaproxyProbe = (access: Access, deadlineMs: number): Probe<HaproxyStatus> =>
+  createPersistentProbe({
     subject: subjectOf(access.member.name, access.endpoint),
     endpoint: access.endpoint,
     deadlineMs,

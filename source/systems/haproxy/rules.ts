@@ -1,20 +1,20 @@
-import { list, plain, plural } from '../../base/format.ts';
-import { worst } from '../../base/levels.ts';
-import { because, memberReasons } from '../../base/member-reasons.ts';
-import { type Present, rowReading, seeAll } from '../../base/presence.ts';
+import { list, plural, sanitizeLine } from '../../base/format.ts';
+import { worstLevelOf } from '../../base/levels.ts';
+import { createReason, memberReasons } from '../../base/member-reasons.ts';
+import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
 import type { Level, Reason, RowReading } from '../../stack/report.ts';
-import type { Probed, Snapshot } from '../../stack/snapshot.ts';
-import type { Below } from '../system.ts';
-import { type Behind, behind } from './behind.ts';
-import { adminStateOf, getsTraffic, type HaproxyClaim, type HaproxyRoute, receivers } from './claim.ts';
-import type { Wants } from './configuration.ts';
+import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import type { DependencyAssessments } from '../system.ts';
+import { type BackendDatabases, backendDatabasesOf } from './behind.ts';
+import { activeServersOf, adminStateOf, getsTraffic, type HaproxyRoute, type HaproxyStatus } from './claim.ts';
+import type { BackendRole } from './configuration.ts';
 
 type Withheld = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 
 export type HaproxyRow = RowReading & {
   readonly routes: readonly {
     readonly name: string;
-    readonly wants: Wants;
+    readonly wants: BackendRole;
     /** The members that currently get new sessions. */
     readonly to: readonly string[];
     readonly sessions: number;
@@ -30,19 +30,19 @@ export type HaproxyRow = RowReading & {
 export type HaproxyReport = { readonly verdict: Level; readonly members: readonly HaproxyRow[] };
 
 /** Describes which members currently get writes; null if no backend is for writes. */
-export function writesTo(members: readonly HaproxyRow[]): string | null {
+export function describeWriteTargets(members: readonly HaproxyRow[]): string | null {
   const routes = members.flatMap((row) => row.routes.filter(({ wants }) => wants === 'writes'));
   const to = [...new Set(routes.flatMap((route) => route.to))];
   return routes.length === 0 ? null : `writes to ${to.join(' ') || 'nobody'}`;
 }
 
 /** Formats the backends as `primary → patroni2 · replicas → patroni1 patroni3`. */
-export const sends = ({ routes }: HaproxyRow): string =>
+export const describeRoutes = ({ routes }: HaproxyRow): string =>
   routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'nobody'}`).join(' · ');
 
 /** `primary/patroni2 is drained`. */
 export const describeWithheld = ({ backend, server, state }: Withheld): string =>
-  `${plain(`${backend}/${server}`)} is ${state === 'drain' ? 'drained' : 'in maintenance'}`;
+  `${sanitizeLine(`${backend}/${server}`)} is ${state === 'drain' ? 'drained' : 'in maintenance'}`;
 
 const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
   servers.flatMap((server) => {
@@ -52,21 +52,21 @@ const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
       : [{ backend: name, server: server.name, state }];
   });
 
-type Node = Present<Probed<HaproxyClaim>> & { readonly routes: readonly Joined[] };
+type HaproxyNode = MemberWithPresence<ProbedMember<HaproxyStatus>> & { readonly routes: readonly ResolvedRoute[] };
 /** A backend with its databases and the members that currently get new sessions. */
-type Joined = HaproxyRoute & Behind & { readonly to: readonly string[] };
+type ResolvedRoute = HaproxyRoute & BackendDatabases & { readonly to: readonly string[] };
 
 /** Returns HAProxy's report and the reasons for its verdict; null if the stack has no HAProxy. */
 export function assessHaproxy(
   snapshot: Snapshot,
-  below: Below,
+  dependencyReports: DependencyAssessments,
 ): { readonly report: HaproxyReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.haproxy?.length) return null;
-  const nodes = seeAll(snapshot.haproxy, snapshot).map((node): Node => {
+  const nodes = withPresence(snapshot.haproxy, snapshot).map((node): HaproxyNode => {
     const routes = (node.presence === 'current' && node.claim?.routes) || [];
-    const join = (route: HaproxyRoute): Joined => {
-      const databases = behind(route, snapshot, below);
-      return { ...route, ...databases, to: receivers(route).map(databases.nameOf) };
+    const join = (route: HaproxyRoute): ResolvedRoute => {
+      const databases = backendDatabasesOf(route, snapshot, dependencyReports);
+      return { ...route, ...databases, to: activeServersOf(route).map(databases.nameOf) };
     };
     return { ...node, routes: routes.map(join) };
   });
@@ -75,7 +75,10 @@ export function assessHaproxy(
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => routeReasons(name, route))),
     ...nodes.flatMap(({ name, routes }) => routes.flatMap((route) => withheldReasons(name, route))),
   ];
-  return { report: { verdict: worst(reasons), members: nodes.map((node) => rowOf(node, snapshot.at)) }, reasons };
+  return {
+    report: { verdict: worstLevelOf(reasons), members: nodes.map((node) => rowOf(node, snapshot.at)) },
+    reasons,
+  };
 }
 
 const isAllWithheld = ({ servers }: HaproxyRoute): boolean =>
@@ -85,7 +88,7 @@ const isAllWithheld = ({ servers }: HaproxyRoute): boolean =>
 function withheldReasons(name: string, route: HaproxyRoute): readonly Reason[] {
   if (route.wants === null || isAllWithheld(route)) return [];
   return withheldIn(route).map((one) =>
-    because(
+    createReason(
       'haproxy',
       'degraded',
       name,
@@ -94,31 +97,32 @@ function withheldReasons(name: string, route: HaproxyRoute): readonly Reason[] {
   );
 }
 
-function routeReasons(name: string, route: Joined): readonly Reason[] {
-  const say = (level: Level, text: string) => [because('haproxy', level, name, `${name} ${text}`)];
+function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
+  const reasonsOf = (level: Level, text: string) => [createReason('haproxy', level, name, `${name} ${text}`)];
   const { leader, to } = route;
-  const backend = plain(route.name);
+  const backend = sanitizeLine(route.name);
   if (to.length === 0) {
     const isFor = route.wants === null ? '' : `for ${route.wants} `;
     const why = isAllWithheld(route) ? 'all are in maintenance' : 'no server passes its check';
-    return say(route.wants === 'reads' ? 'degraded' : 'down', `has nobody ${isFor}behind ${backend}: ${why}`);
+    return reasonsOf(route.wants === 'reads' ? 'degraded' : 'down', `has nobody ${isFor}behind ${backend}: ${why}`);
   }
   if (leader === null || route.wants !== 'writes') return [];
-  if (!to.includes(leader)) return say('degraded', `sends writes (${backend}) to ${list(to)}, but ${leader} leads`);
+  if (!to.includes(leader))
+    return reasonsOf('degraded', `sends writes (${backend}) to ${list(to)}, but ${leader} leads`);
   const others = to.filter((one) => one !== leader);
   if (others.length > 0)
-    return say('degraded', `sends writes (${backend}) to ${list(others)}, too, but only ${leader} leads`);
+    return reasonsOf('degraded', `sends writes (${backend}) to ${list(others)}, too, but only ${leader} leads`);
   const left = route.servers.filter((server) => !getsTraffic(server) && server.sessions > 0);
   return left.flatMap((server) => {
-    const who = route.nameOf(server);
+    const memberName = route.nameOf(server);
     const still = server.sessions === 1 ? 'is' : 'are';
-    const text = `${plural(server.sessions, 'session')} of ${backend} ${still} still open at ${who}`;
+    const text = `${plural(server.sessions, 'session')} of ${backend} ${still} still open at ${memberName}`;
     // Sessions that remain on a drained leader are expected; they end by themselves.
-    return who === leader ? [] : [because('haproxy', 'degraded', name, `${text}, but ${leader} leads`)];
+    return memberName === leader ? [] : [createReason('haproxy', 'degraded', name, `${text}, but ${leader} leads`)];
   });
 }
 
-function rowOf(node: Node, at: number): HaproxyRow {
+function rowOf(node: HaproxyNode, at: number): HaproxyRow {
   const { routes } = node;
   const withheld = routes.flatMap(withheldIn);
   const sum = (field: 'sessions' | 'queued') =>

@@ -1,13 +1,13 @@
 /** One tokenised line of haproxy.cfg (configuration manual, chapter 2 and the introduction of chapter 4). */
-export type Line = readonly string[];
+export type HaproxyConfigLine = readonly string[];
 export type Env = Readonly<Record<string, string>>;
 
-export type Section = {
+export type HaproxySection = {
   readonly kind: string;
   readonly name: string;
   /** The lines inherited from `defaults`, followed by the section's own lines. */
-  readonly lines: readonly Line[];
-  readonly ownLines: readonly Line[];
+  readonly lines: readonly HaproxyConfigLine[];
+  readonly ownLines: readonly HaproxyConfigLine[];
 };
 
 const proxyKinds = /^(frontend|backend|listen)$/;
@@ -15,15 +15,15 @@ const otherKinds =
   /^(global|defaults|userlist|resolvers|peers|program|cache|ring|mailers|http-errors|log-forward|log-profile|fcgi-app|crt-store|traces|acme)$/;
 
 /** Parses the proxy sections. A section inherits the `defaults` named by `from`; otherwise a proxy inherits the last one. */
-export function sectionsOf(text: string, environment: Env): readonly Section[] {
+export function sectionsOf(text: string, environment: Env): readonly HaproxySection[] {
   const env = { ...environment };
-  const found: { kind: string; name: string; lines: Line[]; ownLines: Line[] }[] = [];
+  const found: { kind: string; name: string; lines: HaproxyConfigLine[]; ownLines: HaproxyConfigLine[] }[] = [];
   for (const raw of text.split(/\r?\n/)) {
-    const words = wordsOf(raw, env);
-    const [keyword, name = '', value = ''] = words;
+    const tokens = tokenize(raw, env);
+    const [keyword, name = '', value = ''] = tokens;
     if (keyword === undefined) continue;
     if (proxyKinds.test(keyword) || otherKinds.test(keyword)) {
-      const from = words.at(-2) === 'from' ? words.at(-1) : undefined;
+      const from = tokens.at(-2) === 'from' ? tokens.at(-1) : undefined;
       const parent = found.findLast(
         (one) => one.kind === 'defaults' && (from === undefined ? proxyKinds.test(keyword) : one.name === from),
       );
@@ -31,46 +31,49 @@ export function sectionsOf(text: string, environment: Env): readonly Section[] {
     } else if (keyword === 'setenv' || (keyword === 'presetenv' && !(name in env))) {
       env[name] = value;
     } else {
-      found.at(-1)?.lines.push(words);
-      found.at(-1)?.ownLines.push(words);
+      found.at(-1)?.lines.push(tokens);
+      found.at(-1)?.ownLines.push(tokens);
     }
   }
   return found.filter(({ kind }) => proxyKinds.test(kind));
 }
 
 /** The arguments of each line that begins with these keywords. */
-export const argumentsOf = (lines: readonly Line[], ...keywords: readonly string[]): readonly Line[] =>
+export const argumentsOf = (
+  lines: readonly HaproxyConfigLine[],
+  ...keywords: readonly string[]
+): readonly HaproxyConfigLine[] =>
   lines
     .filter((line) => keywords.every((keyword, at) => line[at] === keyword))
     .map((line) => line.slice(keywords.length));
 
 /** Returns the token after the last occurrence of an option. */
-export const optionOf = (words: Line, option: string): string | undefined =>
-  words.includes(option) ? words[words.lastIndexOf(option) + 1] : undefined;
+export const optionOf = (tokens: HaproxyConfigLine, option: string): string | undefined =>
+  tokens.includes(option) ? tokens[tokens.lastIndexOf(option) + 1] : undefined;
 
 /** Splits at whitespace that is not quoted or escaped. `#` starts a comment; variables expand only in double quotes. */
-function wordsOf(line: string, env: Env): Line {
-  const words: string[] = [];
-  let word: string | null = null;
+function tokenize(line: string, env: Env): HaproxyConfigLine {
+  const tokens: string[] = [];
+  let token: string | null = null;
   let quote = '';
   for (let at = 0; at < line.length; at++) {
     const char = line.charAt(at);
     if (quote === '' && /\s/.test(char)) {
-      if (word !== null) words.push(word);
-      word = null;
+      if (token !== null) tokens.push(token);
+      token = null;
     } else if (quote === '' && char === '#') {
       break;
     } else if (char === '\\' && quote !== "'") {
-      word = `${word ?? ''}${line.charAt(++at)}`;
+      token = `${token ?? ''}${line.charAt(++at)}`;
     } else if (char === quote || (quote === '' && /["']/.test(char))) {
       quote = quote === '' ? char : '';
-      word ??= '';
+      token ??= '';
     } else {
-      const [whole, name, or] =
+      const [whole, name, fallback] =
         (quote === '"' && /^\$\{?(\w+)(?:-([^}]*))?\}?/.exec(line.slice(at))) || ([char, '', ''] as const);
-      word = `${word ?? ''}${name ? (env[name] ?? or ?? '') : char}`;
+      token = `${token ?? ''}${name ? (env[name] ?? fallback ?? '') : char}`;
       at += whole.length - 1;
     }
   }
-  return word === null ? words : [...words, word];
+  return token === null ? tokens : [...tokens, token];
 }

@@ -1,23 +1,24 @@
 import { StackError } from '../../base/errors.ts';
 import type { Access } from '../../engine/types.ts';
-import { type Connection, subjectOf } from '../kit/connection.ts';
+import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
 import { failure, socketFailure } from '../kit/failures.ts';
 import { basicAuthorization, openJsonClient } from '../kit/http.ts';
-import { type HaproxyClaim, parseStats } from './claim.ts';
+import { type HaproxyStatus, parseStats } from './claim.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrains } from './drains.ts';
 
-export type Statistics = Connection & {
-  read(): Promise<HaproxyClaim>;
+export type Statistics = ProbeConnection & {
+  read(): Promise<HaproxyStatus>;
   /** Submits the page's admin form, as a browser would. @throws StackError if the change is not applied */
   order(form: string): Promise<void>;
   readonly drains: Pick<ReturnType<typeof openDrains>, 'add' | 'delete'>;
 };
 
-const orderDeadlineMs = 5_000;
-const denial = 'its statistics page accepts no changes: add "stats admin" to its configuration';
+const submitTimeoutMs = 5_000;
+const deniedMessage = 'its statistics page accepts no changes: add "stats admin" to its configuration';
 
-export const isDenied = (error: unknown): boolean => error instanceof StackError && error.message.includes(denial);
+export const isDenied = (error: unknown): boolean =>
+  error instanceof StackError && error.message.includes(deniedMessage);
 
 /** Opens one HAProxy's stats page, which is also used to change server states (management guide, "stats admin"). */
 export function openStatistics(access: Access): Statistics {
@@ -44,7 +45,7 @@ export function openStatistics(access: Access): Statistics {
     drains,
     read: () => drains.annotate(async () => parseStats(await get('csv'), { routes }, subject)),
     async order(form) {
-      const signal = AbortSignal.timeout(orderDeadlineMs);
+      const signal = AbortSignal.timeout(submitTimeoutMs);
       const { status, location } = await client.submit(path, form, signal).catch((error: unknown) => {
         if (error instanceof StackError) throw error;
         throw signal.aborted ? failure('timeout', subject, error) : socketFailure(subject, error);
@@ -52,7 +53,7 @@ export function openStatistics(access: Access): Statistics {
       // HAProxy responds with a redirect whose URL contains the result.
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
       if (result === 'DONE') return;
-      if (result === 'DENY') throw failure('rejected', subject, undefined, denial);
+      if (result === 'DENY') throw failure('rejected', subject, undefined, deniedMessage);
       const why = result === undefined ? `HTTP ${status} for a change` : `it says ${result}`;
       throw failure('rejected', subject, undefined, why);
     },

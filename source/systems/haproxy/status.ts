@@ -1,17 +1,17 @@
 import * as format from '../../base/format.ts';
-import { cell, right } from '../../text/plain-table.ts';
-import { nameCell, note, now, rtt, type StatusPart } from '../kit/status.ts';
-import { describeWithheld, type HaproxyReport, sends, writesTo } from './rules.ts';
+import { cell, rightCell } from '../../text/plain-table.ts';
+import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
+import { describeRoutes, describeWithheld, describeWriteTargets, type HaproxyReport } from './rules.ts';
 
-export const status: StatusPart<HaproxyReport> = {
-  facts: ({ members }) => [writesTo(members)].filter((fact) => fact !== null),
-  columns: ['MEMBER', 'SENDS', right('SESS'), right('QUEUE'), right('RTT'), 'NOTE'],
+export const status: StatusTableSpec<HaproxyReport> = {
+  facts: ({ members }) => [describeWriteTargets(members)].filter((fact) => fact !== null),
+  columns: ['MEMBER', 'SENDS', rightCell('SESS'), rightCell('QUEUE'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
-    cell(now(row, sends(row)) || format.none),
-    right(format.count(now(row, row.sessions))),
-    right(format.count(now(row, row.queued))),
-    right(rtt(now(row, row.latencyMs))),
-    note(row, ...(row.withheld ?? []).map(describeWithheld)),
+    cell(valueIfCurrent(row, describeRoutes(row)) || format.none),
+    rightCell(format.count(valueIfCurrent(row, row.sessions))),
+    rightCell(format.count(valueIfCurrent(row, row.queued))),
+    rightCell(formatRtt(valueIfCurrent(row, row.latencyMs))),
+    noteCell(row, ...(row.withheld ?? []).map(describeWithheld)),
   ],
 };

@@ -1,14 +1,17 @@
 import type { Access } from '../../engine/types.ts';
 import { endpointOf } from '../find/endpoints.ts';
-import { throughProxy } from '../find/ssl-policy.ts';
-import type { Asked } from '../system.ts';
+import { withProxySslPolicy } from '../find/ssl-policy.ts';
+import type { RunningMember } from '../system.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
 /** Returns PostgreSQL connections through each proxy's write port, as an application would use it. */
-export async function waysThrough(proxies: readonly Asked[], direct: readonly Access[]): Promise<readonly Access[]> {
-  const postgres = direct.find((way) => way.postgres !== null)?.postgres ?? null;
+export async function connectionsThroughHaproxy(
+  proxies: readonly RunningMember[],
+  direct: readonly Access[],
+): Promise<readonly Access[]> {
+  const postgres = direct.find((member) => member.postgres !== null)?.postgres ?? null;
   const names = new Set(direct.flatMap(({ member }) => [member.name, ...member.aliases]));
-  const ways = await Promise.all(
+  const connections = await Promise.all(
     proxies.map(async ({ engine, access, details }) => {
       const routes = Object.values((access.told ?? {}) as HaproxyConfiguration['routes']);
       // The same proxy may also have backends for Redis.
@@ -19,9 +22,9 @@ export async function waysThrough(proxies: readonly Asked[], direct: readonly Ac
           Object.entries(servers).some(([name, address]) => names.has(name) || names.has(address.replace(/:\d+$/, ''))),
       );
       if (route?.port == null || postgres === null) return [];
-      const endpoint = throughProxy(await endpointOf(engine, details, route.port), access, direct);
+      const endpoint = withProxySslPolicy(await endpointOf(engine, details, route.port), access, direct);
       return [{ ...access, postgres: { ...postgres, endpoint } }];
     }),
   );
-  return ways.flat();
+  return connections.flat();
 }

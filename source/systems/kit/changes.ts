@@ -1,11 +1,16 @@
 import type { Fact } from '../../base/events.ts';
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { Difference } from '../../stack/differences.ts';
 import type { RowReading } from '../../stack/report.ts';
 
-export type Mood = Difference['level'];
+export type DifferenceLevel = Difference['level'];
 
-export const tell = (source: System, level: Mood, text: string, subject: string | null = null): Difference => ({
+export const createDifference = (
+  source: SystemName,
+  level: DifferenceLevel,
+  text: string,
+  subject: string | null = null,
+): Difference => ({
   source,
   subject,
   level,
@@ -19,7 +24,7 @@ export const fact = (topic: string, value: string | null, ...implies: readonly F
 });
 
 /** Pairs the old and new version of each row that appears in both lists. */
-export function pairs<R extends RowReading>(old: readonly R[], now: readonly R[]): { was: R; is: R }[] {
+export function pairRowsByName<R extends RowReading>(old: readonly R[], now: readonly R[]): { was: R; is: R }[] {
   const before = new Map(old.map((row) => [row.name, row]));
   return now.flatMap((is) => {
     const was = before.get(is.name);
@@ -27,5 +32,5 @@ export function pairs<R extends RowReading>(old: readonly R[], now: readonly R[]
   });
 }
 
-export const arrow = (from: number | null, to: number | null): string =>
+export const formatTransition = (from: number | null, to: number | null): string =>
   from === null || from === to ? `${to ?? '?'}` : `${from}→${to ?? '?'}`;

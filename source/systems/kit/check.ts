@@ -1,7 +1,7 @@
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { DoctorFacts } from '../../doctor/facts-types.ts';
 
-export type Area = 'machine' | 'containers' | System;
+export type Area = 'machine' | 'containers' | SystemName;
 
 /** The definition of one doctor check. */
 export type Check = {
@@ -19,10 +19,10 @@ export type Check = {
   /** The reference for this check: a documentation page, source file or issue, or "tried". */
   readonly source: string;
   /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
-  find(facts: DoctorFacts): readonly Ailment[];
+  find(facts: DoctorFacts): readonly CheckProblem[];
 };
 
-export type Ailment = {
+export type CheckProblem = {
   readonly level: 'warning' | 'bad';
   /** The member, container or setting; null for the machine or a whole cluster. */
   readonly subject: string | null;
@@ -34,7 +34,7 @@ export type Ailment = {
   readonly mend?: string;
 };
 
-export type Finding = Omit<Ailment, 'mend'> & {
+export type Finding = Omit<CheckProblem, 'mend'> & {
   readonly check: string;
   readonly area: Area;
   readonly what: string;

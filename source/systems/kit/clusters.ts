@@ -1,4 +1,4 @@
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
 /** One cluster of a system. Its snapshot contains only this cluster and the clusters that it depends on. */
@@ -8,7 +8,7 @@ export type Cluster = { readonly name: string; readonly snapshot: Snapshot };
  * Merges groups that share a name, transitively. The result is sorted by each group's first name, so that the order
  * does not depend on which member leads, responds, joins or leaves.
  */
-export const joined = (groups: readonly (readonly string[])[]): readonly (readonly string[])[] =>
+export const mergeOverlappingGroups = (groups: readonly (readonly string[])[]): readonly (readonly string[])[] =>
   groups
     .filter((names) => names.length > 0)
     .reduce<readonly (readonly string[])[]>((sets, names) => {
@@ -16,14 +16,14 @@ export const joined = (groups: readonly (readonly string[])[]): readonly (readon
       const { tied = [], others = [] } = Object.groupBy(sets, (set) => (isTied(set) ? 'tied' : 'others'));
       return [...others, [...new Set([...tied.flat(), ...names])]];
     }, [])
-    .toSorted((a, b) => (firstOf(a) < firstOf(b) ? -1 : 1));
+    .toSorted((a, b) => (firstSortedName(a) < firstSortedName(b) ? -1 : 1));
 
-export const firstOf = (names: readonly string[]): string => names.toSorted()[0] ?? '';
+export const firstSortedName = (names: readonly string[]): string => names.toSorted()[0] ?? '';
 
 /** Drops the system's heartbeat unless it writes to one of these members, since it is no evidence for other clusters. */
-export function beatsAmong(
+export function heartbeatForMembers(
   { heartbeat }: Snapshot,
-  system: System,
+  system: SystemName,
   members: readonly { readonly name: string }[],
 ): Pick<Snapshot, 'heartbeat'> {
   if (heartbeat === undefined || members.some(({ name }) => name === heartbeat[system]?.member)) return {};

@@ -1,58 +1,58 @@
-import { byName, isTunnel, type System, withoutHost } from '../../base/topology.ts';
+import { byName, isTunnel, type SystemName, withoutHost } from '../../base/topology.ts';
 import { withReplicaNames } from '../../engine/replicas.ts';
 import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
-import { nobody } from '../find/finding.ts';
-import type { ClientName, Connection } from './console-types.ts';
+import { noCredentials } from '../find/finding.ts';
+import type { ClientName, ConnectionString } from './console-types.ts';
 
-export type Ways = {
+export type MemberConnections = {
   readonly access: readonly Access[];
   /** All containers. Those of the shipped stack provide the application's database user. */
   readonly containers: readonly ContainerDetails[];
 };
 
 /** Builds connection strings with which applications follow the leader after a failover. Pure. */
-export type Strings = (
-  ways: Ways,
+export type ConnectionStringsBuilder = (
+  connections: MemberConnections,
   report: Report | null,
 ) => {
   /** For clients on this machine. */
-  readonly here: readonly Connection[];
+  readonly here: readonly ConnectionString[];
   /** For containers on the stack's network, using service names. */
-  readonly inside: readonly Connection[];
+  readonly inside: readonly ConnectionString[];
 };
 
 /** The address at which a client reaches a member. */
-export type Place = { readonly name: string; readonly host: string; readonly port: number };
+export type MemberAddress = { readonly name: string; readonly host: string; readonly port: number };
 
-export const hostPort = ({ host, port }: Pick<Place, 'host' | 'port'>): string =>
+export const hostPort = ({ host, port }: Pick<MemberAddress, 'host' | 'port'>): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
 /** The placeholder for a redacted password. */
-const hidden = '…';
+const redactedPassword = '…';
 
 /** Formats a password or its placeholder; '' if there is no password. */
-export type Password = (value: string | null, encode?: (text: string) => string) => string;
+export type PasswordFormatter = (value: string | null, encode?: (text: string) => string) => string;
 
 /** Encodes a URL component, including the characters `encodeURIComponent` skips, so it is safe in single quotes. */
 export const percentEncoded = (text: string): string =>
   encodeURIComponent(text).replace(/[!'()*]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
 
 /** Formats a password as a JavaScript or Python string literal; '' if there is no password. */
-export const passwordLiteral = (password: Password, value: string | null): string =>
+export const passwordLiteral = (password: PasswordFormatter, value: string | null): string =>
   password(value, quoted).replace(/^…$/, '"…"');
 
 /** Builds a connection string in redacted and full form. `make` is given a formatter to apply to each password. */
-export function connection(
+export function buildConnectionString(
   title: string,
   clients: readonly ClientName[],
-  make: (password: Password) => string,
+  make: (password: PasswordFormatter) => string,
   note: string | null = null,
-): Connection {
+): ConnectionString {
   return {
     title,
     clients,
-    shown: make((value) => (value === null ? '' : hidden)),
+    shown: make((value) => (value === null ? '' : redactedPassword)),
     secret: make((value, encode = percentEncoded) => (value === null ? '' : encode(value))),
     note,
   };
@@ -62,47 +62,49 @@ export function connection(
 export const quoted = (text: string): string => JSON.stringify(text);
 
 /** Returns the container port behind an endpoint. For a tunnel it is unknown, so the default port is used. */
-export function portInside(way: Endpoint | null, { ports }: ContainerDetails, usual: number): number {
-  const endpoint = way?.there ?? way;
-  if (endpoint === null || endpoint.via === 'exec') return usual;
+export function portInside(route: Endpoint | null, { ports }: ContainerDetails, defaultPort: number): number {
+  const endpoint = route?.there ?? route;
+  if (endpoint === null || endpoint.via === 'exec') return defaultPort;
   if (endpoint.via === 'address') return endpoint.port;
-  return ports.find((binding) => binding.hostPort === endpoint.port)?.port ?? usual;
+  return ports.find((binding) => binding.hostPort === endpoint.port)?.port ?? defaultPort;
 }
 
-export const waysTo = (system: System, { access }: Ways): readonly Access[] =>
+export const connectionsOfSystem = (system: SystemName, { access }: MemberConnections): readonly Access[] =>
   access.filter(({ member }) => member.system === system).toSorted((a, b) => byName(a.member, b.member));
 
-export const detailsOf = ({ member }: Access, { containers }: Ways): ContainerDetails | undefined =>
+export const detailsOf = ({ member }: Access, { containers }: MemberConnections): ContainerDetails | undefined =>
   containers.find(({ container }) => container.name === member.container);
 
 const endpointOf = ({ endpoint }: Access): Endpoint | null => endpoint;
 
 export const credentialsOf = (members: readonly Access[]): Credentials =>
-  members.find(({ credentials }) => credentials.password !== null)?.credentials ?? nobody;
+  members.find(({ credentials }) => credentials.password !== null)?.credentials ?? noCredentials;
 
 /** Lists the addresses that a local client can reach directly. Tunnels are excluded because they end with this process. */
-export const reachable = (members: readonly Access[], endpoint = endpointOf): readonly Place[] =>
+export const localAddressesOf = (members: readonly Access[], endpoint = endpointOf): readonly MemberAddress[] =>
   members.flatMap((member) => {
-    const way = endpoint(member);
-    return way === null || isTunnel(way.via) ? [] : [{ name: member.member.name, host: way.host, port: way.port }];
+    const route = endpoint(member);
+    return route === null || isTunnel(route.via)
+      ? []
+      : [{ name: member.member.name, host: route.host, port: route.port }];
   });
 
 /** Lists the addresses on the stack's own network, for the members that have a service name. */
-export const insideOf = (
+export const networkAddressesOf = (
   members: readonly Access[],
-  ways: Ways,
-  usual: number,
+  connections: MemberConnections,
+  defaultPort: number,
   endpoint = endpointOf,
-): readonly Place[] =>
+): readonly MemberAddress[] =>
   members.flatMap((member) => {
-    const details = detailsOf(member, ways);
+    const details = detailsOf(member, connections);
     if (details === undefined || details.container.service === null) return [];
-    const host = hostInside(details, ways);
-    return [{ name: member.member.name, host, port: portInside(endpoint(member), details, usual) }];
+    const host = hostInside(details, connections);
+    return [{ name: member.member.name, host, port: portInside(endpoint(member), details, defaultPort) }];
   });
 
 /** The name of a scaled service resolves to any of its replicas; Compose also registers each container's own name. */
-function hostInside({ container, labels }: ContainerDetails, { containers }: Ways): string {
+function hostInside({ container, labels }: ContainerDetails, { containers }: MemberConnections): string {
   const isScaled =
     labels['com.docker.compose.container-number'] !== undefined &&
     withReplicaNames(containers).some(

@@ -1,16 +1,16 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint } from '../../engine/types.ts';
-import { withinDeadline } from './deadline.ts';
-import { failure, socketFailure, withoutTlsFailure } from './failures.ts';
+import { withMemberTimeout } from './deadline.ts';
+import { explainAssumedTlsFailure, failure, socketFailure } from './failures.ts';
 import type { Probe } from './probe.ts';
 
 /**
  * A connection that is reused between probes. `close` destroys its sockets at once, because a hung peer would block a
  * graceful close. `isDead` is true if the peer closed it or it is unusable, so that the next probe opens a new one.
  */
-export type Connection = { close(): void; isDead?(): boolean };
+export type ProbeConnection = { close(): void; isDead?(): boolean };
 
-type Kept<C extends Connection, T> = {
+type PersistentProbeOptions<C extends ProbeConnection, T> = {
   /** The member's label in messages, such as `etcd1 (127.0.0.1:2379)`. */
   readonly subject: string;
   readonly endpoint: Endpoint | null;
@@ -23,8 +23,8 @@ type Kept<C extends Connection, T> = {
 };
 
 /** Creates a probe over one persistent connection, which is dropped after any failure so that the next call reconnects. */
-export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe<T> {
-  const { subject, endpoint, deadlineMs } = kept;
+export function createPersistentProbe<C extends ProbeConnection, T>(options: PersistentProbeOptions<C, T>): Probe<T> {
+  const { subject, endpoint, deadlineMs } = options;
   const closing = new AbortController();
   let connection: C | null = null;
   let hasAnswered = false;
@@ -40,16 +40,16 @@ export function keepConnection<C extends Connection, T>(kept: Kept<C, T>): Probe
           connection.close();
           connection = null;
         }
-        connection ??= kept.open(endpoint);
+        connection ??= options.open(endpoint);
         used = connection;
-        const answer = await withinDeadline(kept.ask(used), deadlineMs, subject, closing.signal);
+        const answer = await withMemberTimeout(options.ask(used), deadlineMs, subject, closing.signal);
         hasAnswered = true;
         return answer;
       } catch (error) {
         used?.close();
         if (connection === used) connection = null;
-        const plain = error instanceof StackError ? error : (kept.explain?.(error) ?? socketFailure(subject, error));
-        const known = endpoint?.ssl?.isTlsAssumed && !hasAnswered ? withoutTlsFailure(subject, plain) : plain;
+        const plain = error instanceof StackError ? error : (options.explain?.(error) ?? socketFailure(subject, error));
+        const known = endpoint?.ssl?.isTlsAssumed && !hasAnswered ? explainAssumedTlsFailure(subject, plain) : plain;
         throw new StackError(known.kind, known.message, {
           cause: known.cause,
           tookMs: Math.round(performance.now() - startedAt),

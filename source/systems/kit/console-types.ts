@@ -42,7 +42,7 @@ export type ClientName =
   | 'Spring Boot 3'
   | 'etcdctl';
 
-export type Connection = {
+export type ConnectionString = {
   /** `psql, writes`, `JDBC`, `Redis by Sentinel`. */
   readonly title: string;
   /** The clients that the string works with; test/advice/clients.long.ts tests it with each. */
@@ -57,6 +57,6 @@ export type Connection = {
 
 export type Connections = {
   /** Returns the cached connection strings; `refresh` rediscovers the members. */
-  list(): readonly Connection[];
+  list(): readonly ConnectionString[];
   refresh(): Promise<void>;
 };

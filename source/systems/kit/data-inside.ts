@@ -7,12 +7,12 @@ type Mount = NonNullable<ContainerDetails['mounts']>[number];
  * `inherits` if Compose recreates the container, since Compose also reattaches anonymous volumes, unlike other tools.
  */
 export function isDataInside({ mounts }: ContainerDetails, inherits = false): boolean {
-  const keeps = ({ type, name, destination }: Mount): boolean =>
+  const persistsData = ({ type, name, destination }: Mount): boolean =>
     (type === 'bind' || (type === 'volume' && (inherits || !/^[0-9a-f]{64}$/.test(name ?? '')))) &&
-    !settings.test(destination);
-  return mounts !== undefined && !mounts.some(keeps);
+    !nonDataMountPattern.test(destination);
+  return mounts !== undefined && !mounts.some(persistsData);
 }
 
 /** Mount paths of configuration, certificates and scripts, which hold no data. */
-const settings =
+const nonDataMountPattern =
   /^\/(etc|usr|run|var\/run|tmp|docker-entrypoint[^/]*)(\/|$)|\/(certs?|tls|ssl|secrets|conf(ig)?)(\/|$)|\.(conf|ya?ml|json|sh|sql|pem|crt|key|acl)$/;

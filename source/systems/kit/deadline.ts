@@ -1,19 +1,19 @@
 import { countdown } from '../../base/countdown.ts';
 import { StackError } from '../../base/errors.ts';
-import { patience } from '../../base/patience.ts';
+import { timeoutMultiplier } from '../../base/patience.ts';
 
 /**
  * Settles with `work`, or rejects with `timeout` after `deadlineMs` (longer on an overloaded machine) or with `closed`
  * on abort. The work is not cancelled; the caller must drop its connection. `subject` names the member in the message.
  */
-export function withinDeadline<T>(
+export function withMemberTimeout<T>(
   work: Promise<T>,
   deadlineMs: number,
   subject: string,
   signal?: AbortSignal,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const waitMs = deadlineMs * patience();
+    const waitMs = deadlineMs * timeoutMultiplier();
     const stop = countdown(waitMs, () =>
       settle(() => reject(new StackError('timeout', `${subject} did not answer within ${seconds(waitMs)}`))),
     );
@@ -33,8 +33,8 @@ export function withinDeadline<T>(
 }
 
 /** For optional data: returns null if the work fails or takes longer than `deadlineMs`. */
-export function orNull<T>(work: Promise<T>, deadlineMs: number): Promise<T | null> {
-  return withinDeadline(work, deadlineMs, '').catch(() => null);
+export function nullOnFailure<T>(work: Promise<T>, deadlineMs: number): Promise<T | null> {
+  return withMemberTimeout(work, deadlineMs, '').catch(() => null);
 }
 
 const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;

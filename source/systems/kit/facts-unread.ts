@@ -1,10 +1,10 @@
 import { toProblem } from '../../base/errors.ts';
-import { withinDeadline } from './deadline.ts';
+import { withMemberTimeout } from './deadline.ts';
 
 /** Timeout in ms for one query to one member. The whole doctor run has three seconds. */
-export const askDeadlineMs = 1_500;
+export const doctorQueryTimeoutMs = 1_500;
 
-export type Unread = {
+export type ReadFailures = {
   /** Returns the work's result. On failure or timeout, records the message `what: reason` and returns null. */
   attempt<T>(what: string, work: () => Promise<T>, deadlineMs?: number): Promise<T | null>;
   say(sentence: string): void;
@@ -13,18 +13,18 @@ export type Unread = {
 };
 
 /** Collects read failures, so that the doctor reports missing data instead of guessing. */
-export function createUnread(usualMs = askDeadlineMs): Unread {
-  const sentences = new Set<string>();
+export function createReadFailures(defaultTimeoutMs = doctorQueryTimeoutMs): ReadFailures {
+  const messages = new Set<string>();
   return {
-    async attempt(what, work, deadlineMs = usualMs) {
+    async attempt(what, work, deadlineMs = defaultTimeoutMs) {
       try {
-        return await withinDeadline(work(), deadlineMs + 100, what);
+        return await withMemberTimeout(work(), deadlineMs + 100, what);
       } catch (error) {
-        sentences.add(`${what}: ${toProblem(error).message}`);
+        messages.add(`${what}: ${toProblem(error).message}`);
         return null;
       }
     },
-    say: (sentence) => void sentences.add(sentence),
-    said: () => [...sentences].sort(),
+    say: (sentence) => void messages.add(sentence),
+    said: () => [...messages].sort(),
   };
 }

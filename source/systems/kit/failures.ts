@@ -1,5 +1,5 @@
 import { type ProblemKind, StackError } from '../../base/errors.ts';
-import { noneFound } from '../../base/presence.ts';
+import { passwordNotFoundText } from '../../base/presence.ts';
 
 /** Maps Node's socket error codes to problem kinds. */
 const kindOfCode: Readonly<Record<string, ProblemKind>> = {
@@ -19,7 +19,7 @@ const kindOfCode: Readonly<Record<string, ProblemKind>> = {
   EPROTO: 'garbage',
 };
 
-const sentences: Readonly<Record<ProblemKind, string>> = {
+const messageByKind: Readonly<Record<ProblemKind, string>> = {
   timeout: 'did not answer in time',
   refused: 'refuses connections: nobody listens there',
   closed: 'closed the connection before it had answered',
@@ -37,13 +37,13 @@ const sentences: Readonly<Record<ProblemKind, string>> = {
 
 /** Creates the StackError for a failed probe. `detail` is the member's own error message. */
 export function failure(kind: ProblemKind, subject: string, cause?: unknown, detail?: string): StackError {
-  const message = `${subject} ${sentences[kind]}${detail === undefined || detail === '' ? '' : `: ${oneLine(detail)}`}`;
+  const message = `${subject} ${messageByKind[kind]}${detail === undefined || detail === '' ? '' : `: ${oneLine(detail)}`}`;
   return new StackError(kind, message, cause === undefined ? {} : { cause });
 }
 
 /** The error for a member that requires a password when we have none. */
-export const withoutPassword = (subject: string, cause?: unknown): StackError =>
-  new StackError('unauthorized', `${subject} ${noneFound}`, { cause });
+export const missingPasswordError = (subject: string, cause?: unknown): StackError =>
+  new StackError('unauthorized', `${subject} ${passwordNotFoundText}`, { cause });
 
 /** Converts a socket error to a StackError by its code. A StackError passes through; unknown errors become `internal`. */
 export function socketFailure(subject: string, error: unknown): StackError {
@@ -59,7 +59,7 @@ export function socketFailure(subject: string, error: unknown): StackError {
  * Adds a hint to a failure on a port where TLS was only assumed. A plaintext server responds to a handshake with
  * garbage or closes the connection, and Redis does not respond at all; none of this means that the server is down.
  */
-export function withoutTlsFailure(subject: string, error: StackError): StackError {
+export function explainAssumedTlsFailure(subject: string, error: StackError): StackError {
   const hint = 'if it has no TLS, turn that on, or set "tls: false" for it and leave out --sslmode';
   if (error.kind === 'timeout') return new StackError('timeout', `${error.message}; ${hint}`, { cause: error.cause });
   if (!/wrong version number|packet length too long|before secure TLS/.test(messageOf(error.cause))) return error;

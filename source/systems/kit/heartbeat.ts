@@ -1,19 +1,19 @@
 import type { Access } from '../../engine/types.ts';
-import type { Answer } from './drills/ledger-store.ts';
+import type { WriteOutcome } from './drills/ledger-store.ts';
 
 /** The outcome of a heartbeat write. `before` is the value that it replaced; null if there was none. */
-export type BeatAnswer =
+export type HeartbeatOutcome =
   | { readonly outcome: 'acked'; readonly before: number | null }
-  | (Exclude<Answer, { readonly outcome: 'acked' }> & {
+  | (Exclude<WriteOutcome, { readonly outcome: 'acked' }> & {
       /** The user lacks write permission. */ readonly forbidden?: true;
     });
 
 /** A connection to one member. The caller enforces timeouts by closing it. */
-export type BeatLine = {
+export type HeartbeatConnection = {
   /** Connects if necessary and returns whether the member accepts writes. Rejects if it cannot connect. */
   check(): Promise<boolean>;
   /** Call only after `check`. Never rejects. */
-  write(value: number): Promise<BeatAnswer>;
+  write(value: number): Promise<HeartbeatOutcome>;
   /** Removes other processes' heartbeats that `isLeft` identifies as abandoned, given their name and last value. */
   sweep(isLeft: (name: string, value: number) => Promise<boolean>): Promise<void>;
   /** Removes our own heartbeat, and also the structure that held it if that is now empty. */
@@ -24,12 +24,12 @@ export type BeatLine = {
   close(): void;
 };
 
-export type OpenBeatLine = (way: Access, name: string) => BeatLine;
+export type OpenHeartbeatConnection = (access: Access, name: string) => HeartbeatConnection;
 
 /** A single test write that leaves no data behind, for a one-off report. */
-export type Proof = {
+export type WriteTest = {
   ready(): Promise<true>;
-  write(): Promise<Answer>;
+  write(): Promise<WriteOutcome>;
   close(): void;
 };
-export type OpenProof = (way: Access) => Proof;
+export type OpenWriteTest = (access: Access) => WriteTest;

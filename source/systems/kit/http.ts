@@ -4,8 +4,8 @@ import type { Endpoint, Tls } from '../../engine/types.ts';
 import { failure, messageOf, tlsFailure } from './failures.ts';
 import { tlsOptions } from './tls.ts';
 
-export type JsonAnswer = { readonly status: number; readonly body: unknown };
-export type TextAnswer = { readonly status: number; readonly text: string };
+export type HttpJsonResponse = { readonly status: number; readonly body: unknown };
+export type HttpTextResponse = { readonly status: number; readonly text: string };
 
 /** May be async; reading pauses until it resolves. */
 type OnLine = (line: unknown) => void | Promise<void>;
@@ -15,13 +15,13 @@ export type JsonClient = {
    * GETs a JSON document regardless of the HTTP status. Rejects with a StackError or the socket error. Aborting
    * `signal` destroys the socket, so that neither side keeps it open.
    */
-  get(path: string, signal?: AbortSignal): Promise<JsonAnswer>;
+  get(path: string, signal?: AbortSignal): Promise<HttpJsonResponse>;
   /** Like `get`, for plain text. */
-  getText(path: string, signal?: AbortSignal): Promise<TextAnswer>;
+  getText(path: string, signal?: AbortSignal): Promise<HttpTextResponse>;
   /** Like `get`, but POSTs a JSON body. */
-  post(path: string, body: unknown, signal?: AbortSignal): Promise<JsonAnswer>;
+  post(path: string, body: unknown, signal?: AbortSignal): Promise<HttpJsonResponse>;
   /** Like `post`, for a server that responds with plain text. */
-  postForText(path: string, body: unknown, signal?: AbortSignal): Promise<TextAnswer>;
+  postForText(path: string, body: unknown, signal?: AbortSignal): Promise<HttpTextResponse>;
   /** POSTs a form as a browser does, and returns the redirect location. */
   submit(
     path: string,
@@ -29,7 +29,7 @@ export type JsonClient = {
     signal?: AbortSignal,
   ): Promise<{ readonly status: number; readonly location: string }>;
   /** Like `postForText`, with PATCH. */
-  patchForText(path: string, body: unknown, signal?: AbortSignal): Promise<TextAnswer>;
+  patchForText(path: string, body: unknown, signal?: AbortSignal): Promise<HttpTextResponse>;
   /**
    * POSTs and passes each JSON line of the response to `onLine`, one at a time. Resolves when the server ends the
    * response; rejects if the connection drops or the status is not 200.
@@ -43,7 +43,7 @@ export type JsonClient = {
 export const basicAuthorization = (username: string, password: string): string =>
   `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}`;
 
-const mostBytes = 1024 * 1024;
+const maxBytes = 1024 * 1024;
 
 /**
  * Opens an HTTP client for one member, with keep-alive where supported (Patroni uses HTTP/1.0 and closes each socket).
@@ -61,7 +61,7 @@ export function openJsonClient(
   const send = tls ? tlsRequest : request;
   const running = new Set<ClientRequest>();
 
-  const ask = <T>(
+  const sendRequest = <T>(
     method: 'GET' | 'POST' | 'PATCH',
     path: string,
     text: string,
@@ -88,14 +88,14 @@ export function openJsonClient(
     });
 
   return {
-    get: (path, signal) => ask('GET', path, '', readJson, signal),
-    getText: (path, signal) => ask('GET', path, '', readText, signal),
-    post: (path, body, signal) => ask('POST', path, JSON.stringify(body), readJson, signal),
-    postForText: (path, body, signal) => ask('POST', path, JSON.stringify(body), readText, signal),
-    submit: (path, form, signal) => ask('POST', path, form, readLocation, signal, formType),
-    patchForText: (path, body, signal) => ask('PATCH', path, JSON.stringify(body), readText, signal),
+    get: (path, signal) => sendRequest('GET', path, '', readJson, signal),
+    getText: (path, signal) => sendRequest('GET', path, '', readText, signal),
+    post: (path, body, signal) => sendRequest('POST', path, JSON.stringify(body), readJson, signal),
+    postForText: (path, body, signal) => sendRequest('POST', path, JSON.stringify(body), readText, signal),
+    submit: (path, form, signal) => sendRequest('POST', path, form, readLocation, signal, formType),
+    patchForText: (path, body, signal) => sendRequest('PATCH', path, JSON.stringify(body), readText, signal),
     stream: (path, body, onLine, signal) =>
-      ask('POST', path, JSON.stringify(body), (incoming) => readLines(incoming, subject, onLine), signal),
+      sendRequest('POST', path, JSON.stringify(body), (incoming) => readLines(incoming, subject, onLine), signal),
     close() {
       for (const outgoing of running) outgoing.destroy();
       agent.destroy();
@@ -114,7 +114,7 @@ async function readLocation(incoming: IncomingMessage, subject: string): Promise
 
 const isParseError = (error: Error): boolean => 'code' in error && String(error.code).startsWith('HPE_');
 
-async function readJson(incoming: IncomingMessage, subject: string): Promise<JsonAnswer> {
+async function readJson(incoming: IncomingMessage, subject: string): Promise<HttpJsonResponse> {
   const { status, text } = await readText(incoming, subject);
   if (status === 404) return { status, body: null }; // ignore the body of the error page
   try {
@@ -124,14 +124,14 @@ async function readJson(incoming: IncomingMessage, subject: string): Promise<Jso
   }
 }
 
-function readText(incoming: IncomingMessage, subject: string): Promise<TextAnswer> {
+function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextResponse> {
   const status = incoming.statusCode ?? 0;
   return new Promise((resolve, reject) => {
     let text = '';
     incoming.setEncoding('utf8');
     incoming.on('data', (chunk: string) => {
       text += chunk;
-      if (text.length > mostBytes) incoming.destroy(failure('garbage', subject, undefined, 'more than 1 MiB'));
+      if (text.length > maxBytes) incoming.destroy(failure('garbage', subject, undefined, 'more than 1 MiB'));
     });
     incoming.on('error', reject);
     incoming.on('end', () => {
@@ -164,7 +164,7 @@ async function readLines(incoming: IncomingMessage, subject: string, onLine: OnL
   for await (const chunk of incoming as AsyncIterable<string>) {
     const parts = (rest + chunk).split('\n');
     rest = parts.pop() ?? '';
-    if (rest.length > mostBytes) throw failure('garbage', subject, undefined, 'a line of more than 1 MiB');
+    if (rest.length > maxBytes) throw failure('garbage', subject, undefined, 'a line of more than 1 MiB');
     for (const part of parts.filter((line) => line.trim() !== '')) await onLine(parsed(part, subject));
   }
 }

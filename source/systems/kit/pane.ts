@@ -1,13 +1,13 @@
 import { duration, list } from '../../base/format.ts';
-import type { System } from '../../base/topology.ts';
-import type { History, View } from '../../monitor/types.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, Report, RowReading } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { Filter } from '../../text/filter.ts';
-import { type Span, type Spans, span } from '../../text/spans.ts';
+import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
-import { type Column, type Section, type Sort, section } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { type Column, createTableSection, type Sort, type TableSection } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
 import type { Style } from '../../text/theme.ts';
 
 /** Identifies a pane: the containers, the timeline, or a system by its name. */
@@ -23,7 +23,7 @@ export type PaneOptions = {
   /** The current time in epoch ms, used to compute ages. */
   readonly now: number;
   /** The cluster to draw, if there are several; the view holds only this one. `above`: row keys of the earlier clusters. */
-  readonly cluster?: { readonly system: System; readonly name: string; readonly above: readonly string[] };
+  readonly cluster?: { readonly system: SystemName; readonly name: string; readonly above: readonly string[] };
 };
 
 /** A pane's content for one view. It is cheap to create, because rows are rendered on demand. */
@@ -31,11 +31,11 @@ export type PaneContent = {
   /** Overrides the pane's title. */
   readonly title?: string;
   /** Summary items for the title bar, most important first. The last ones are dropped in a narrow pane. */
-  readonly facts: readonly Span[];
+  readonly facts: readonly TextSpan[];
   readonly level: Level;
-  readonly sections: readonly Section[];
+  readonly sections: readonly TableSection[];
   /** Replaces `sections` when not all rows fit. */
-  readonly crowded?: () => readonly Section[];
+  readonly crowded?: () => readonly TableSection[];
   /** The message shown when there are no rows. */
   readonly empty: string;
 };
@@ -48,7 +48,7 @@ export type Pane = {
   readonly weight?: number;
   /** Whether the stack contains anything for this pane to show. */
   present(report: Report): boolean;
-  content(view: View, options: PaneOptions): PaneContent;
+  content(view: StackView, options: PaneOptions): PaneContent;
 };
 
 export type SystemPane = Pane & {
@@ -57,11 +57,11 @@ export type SystemPane = Pane & {
 };
 
 /** Returns what each of the other members reports about one member, so that disagreement is visible. */
-export type Hearsay = (snapshot: Snapshot, self: string) => readonly Says[];
-export type Says = readonly [who: string, what: string];
+export type PeerReports = (snapshot: Snapshot, self: string) => readonly PeerReport[];
+export type PeerReport = readonly [who: string, what: string];
 
 /** Returns the ms elapsed since the view was created. Short times are only rendering delay and count as 0. */
-export const sinceView = (view: View, now: number): number => {
+export const viewAgeMs = (view: StackView, now: number): number => {
   const passed = now - view.snapshot.at;
   return passed > 1500 ? passed : 0;
 };
@@ -76,24 +76,24 @@ export const levelSpans = (level: Level): Spans => [
 ];
 
 /** Returns only the symbol of a level, for use before a message. */
-export const levelMark = (level: Level): Span => span(levelMarks[level], levelStyles[level]);
+export const levelMark = (level: Level): TextSpan => span(levelMarks[level], levelStyles[level]);
 
 /** While the engine is unreachable, everything is dimmed, even members that still respond on their published ports. */
-const isDim = ({ report }: View): boolean => report.engine.state === 'reconnecting';
+const isDim = ({ report }: StackView): boolean => report.engine.state === 'reconnecting';
 
 /** Returns the texts that replace a member's metrics when its reading is not ok, longest first; null if it is ok. */
-function troubleOf(row: RowReading, view: View, now: number): readonly Span[] | null {
+function problemTextsOf(row: RowReading, view: StackView, now: number): readonly TextSpan[] | null {
   if (row.reading === 'ok') return null;
-  const age = row.ageMs === null ? null : row.ageMs + sinceView(view, now);
+  const age = row.ageMs === null ? null : row.ageMs + viewAgeMs(view, now);
   if (row.reading === 'absent') {
-    const why = clean(row.error ?? 'not running').replace(/^(its )?container (is )?/, '');
+    const why = sanitizeText(row.error ?? 'not running').replace(/^(its )?container (is )?/, '');
     return [span(`✖ ${why}`, 'strong'), span('✖ not running', 'strong'), span('✖ absent', 'strong')];
   }
   if (row.reading === 'failed') {
     const silence = age === null ? 'never answered' : `no answer for ${duration(age)}`;
     // Omit a timeout error, because `no answer` already conveys it.
     const why =
-      row.error === undefined || row.error.startsWith('no answer') ? [] : [`✖ ${silence} · ${clean(row.error)}`];
+      row.error === undefined || row.error.startsWith('no answer') ? [] : [`✖ ${silence} · ${sanitizeText(row.error)}`];
     const short = age === null ? '✖ silent' : `✖ silent ${duration(age)}`;
     return [...why, `✖ ${silence}`, short].map((text) => span(text, 'strong'));
   }
@@ -101,39 +101,39 @@ function troubleOf(row: RowReading, view: View, now: number): readonly Span[] | 
 }
 
 /** Renders a member's name, with a star for the leader: `etcd2 ★`. */
-const memberCell = (name: string, leads: boolean): Span =>
-  leads ? span(`${clean(name)} ★`, 'strong') : span(clean(name));
+const memberCell = (name: string, leads: boolean): TextSpan =>
+  leads ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
 
 /**
  * Returns a unique row key. Members of two systems may share a name, and one member (such as a Sentinel) may belong to
  * several clusters. The cluster is only included for such repeats, so that a row stays selected when a cluster is
  * added.
  */
-function memberKey(system: System, name: string, cluster: PaneOptions['cluster']): string {
+function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {
   const key = `${system}:${name}`;
-  return cluster?.above.includes(key) ? `${key}${of}${cluster.name}` : key;
+  return cluster?.above.includes(key) ? `${key}${clusterSeparator}${cluster.name}` : key;
 }
 /** A character that cannot occur in a name. */
-const of = '\n';
-export function memberOf(key: string): { readonly system: System; readonly name: string } {
-  const [member = ''] = key.split(of, 1);
+const clusterSeparator = '\n';
+export function memberOf(key: string): { readonly system: SystemName; readonly name: string } {
+  const [member = ''] = key.split(clusterSeparator, 1);
   const end = member.indexOf(':');
-  return { system: member.slice(0, end) as System, name: member.slice(end + 1) };
+  return { system: member.slice(0, end) as SystemName, name: member.slice(end + 1) };
 }
 
 export const memberTable = <Row extends RowReading>(
-  system: System,
+  system: SystemName,
   { columns, rows }: { readonly columns: readonly Column<Row>[]; readonly rows: readonly Row[] },
-  view: View,
+  view: StackView,
   { sort, now, cluster }: PaneOptions,
-): Section =>
-  section({
+): TableSection =>
+  createTableSection({
     columns: columns.map((column, index) =>
-      index === 0 && cluster?.system === system ? { ...column, title: clean(cluster.name) } : column,
+      index === 0 && cluster?.system === system ? { ...column, title: sanitizeText(cluster.name) } : column,
     ),
     rows,
     key: ({ name }) => memberKey(system, name, cluster),
-    trouble: (row) => troubleOf(row, view, now),
+    trouble: (row) => problemTextsOf(row, view, now),
     dim: () => isDim(view),
     sort,
   });
@@ -153,17 +153,17 @@ export const memberColumn = <Row extends Named>(leads: (row: Row) => boolean): C
 });
 
 /** The number of history points in five minutes, at one point per five seconds. */
-export const fiveMinutes = 60;
+export const fiveMinutePoints = 60;
 
 /** A column with a sparkline of up to five minutes of a member's metric; `floor` is as in `sparkline`. */
-export const sparkColumn = (title: string, history: History, figure: string, floor: number): Column<Named> => ({
+export const sparkColumn = (title: string, history: MetricHistory, metric: string, floor: number): Column<Named> => ({
   id: 'spark',
   title,
   kind: 'figure',
   width: 6,
   grows: { by: 'room', max: 30 },
   keep: 55,
-  cell: (row, columns) => sparkline(history.series(`${figure}:${row.name}`), fiveMinutes, columns, floor),
+  cell: (row, columns) => sparkline(history.series(`${metric}:${row.name}`), fiveMinutePoints, columns, floor),
 });
 
 /** The last column of a member table: the latency of the last response. */
@@ -179,4 +179,4 @@ export const latencyColumn = <Row extends { readonly latencyMs: number | null }>
 
 /** Formats the first few names for a title, or a dash if there are none. */
 export const namesOf = (rows: readonly Named[]): string =>
-  rows.length === 0 ? '–' : clean(list(rows.map((row) => row.name)));
+  rows.length === 0 ? '–' : sanitizeText(list(rows.map((row) => row.name)));

@@ -1,7 +1,9 @@
-import type { Choice, Preview } from './types.ts';
+import type { ActionChoice, ActionPreview } from './types.ts';
 
 /** Creates a preview with defaults: no diff and a single choice to continue. */
-export const previewOf = (parts: Partial<Preview> & Pick<Preview, 'effects' | 'literal'>): Preview => ({
+export const previewOf = (
+  parts: Partial<ActionPreview> & Pick<ActionPreview, 'effects' | 'literal'>,
+): ActionPreview => ({
   diff: [],
   choices: [{ id: 'go', label: 'go on' }],
   refused: null,
@@ -9,17 +11,17 @@ export const previewOf = (parts: Partial<Preview> & Pick<Preview, 'effects' | 'l
 });
 
 /** Creates a preview that refuses the action and gives the reason. */
-export const refusal = (why: string): Preview => previewOf({ effects: [], literal: [], refused: why });
+export const refusedPreview = (why: string): ActionPreview => previewOf({ effects: [], literal: [], refused: why });
 
 /** List this choice first when continuing would be destructive, so that pressing Enter does nothing. */
-export const leaveIt: Choice = { id: 'leave', label: 'leave it as it is' };
-export const leftAlone = 'left as it was';
+export const cancelChoice: ActionChoice = { id: 'leave', label: 'leave it as it is' };
+export const cancelledMessage = 'left as it was';
 
 /**
  * The Compose arguments that start missing services without touching running ones. `--no-deps` is avoided because
  * Compose would record that the services have no dependencies, and the next `up` would then recreate them.
  */
-export const startWords = (services: readonly string[]): readonly string[] => [
+export const composeStartArgs = (services: readonly string[]): readonly string[] => [
   ...['up', '--detach', '--no-build', '--no-recreate'],
   ...services,
 ];

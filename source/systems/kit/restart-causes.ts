@@ -8,7 +8,7 @@ export type RestartCause = {
 };
 
 /** The fix for an etcd member that has lost its data or holds the data of another cluster. */
-export const rejoining =
+export const etcdRejoinRemedy =
   'Take it out of the cluster (etcdctl member remove ID), empty its data folder, add it (member add) and start it once with --initial-cluster-state existing. On the screen one action does all of that:\nx on it, "Rejoin cluster"';
 
 export const restartCauses: readonly RestartCause[] = [
@@ -39,19 +39,19 @@ export const restartCauses: readonly RestartCause[] = [
   {
     pattern: /cluster ID mismatch|request sent was ignored.*cluster ID/i,
     cause: 'this etcd belongs to another cluster than its peers (old data, or another token)',
-    mend: rejoining,
+    mend: etcdRejoinRemedy,
     source: 'https://etcd.io/docs/v3.5/op-guide/clustering/',
   },
   {
     pattern: /member \S+ has already been bootstrapped/,
     cause: 'this etcd lost its data, while its cluster still knows it',
-    mend: rejoining,
+    mend: etcdRejoinRemedy,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /the member has been permanently removed from the cluster|removed.*rejoin/i,
     cause: 'its cluster no longer knows this etcd: it was removed, or lost its data after it had joined anew',
-    mend: rejoining,
+    mend: etcdRejoinRemedy,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
@@ -137,20 +137,20 @@ export const restartCauses: readonly RestartCause[] = [
 ];
 
 /** Finds why a container exited from its last log lines (oldest first). Returns null if no known cause matches. */
-export function causeOf(
+export function findRestartCause(
   lines: readonly string[],
   causes: readonly RestartCause[] = restartCauses,
 ): { readonly cause: string; readonly mend: string; readonly line: string } | null {
   for (const known of causes) {
     const line = lines.findLast((each) => known.pattern.test(each));
     if (line !== undefined)
-      return { cause: filled(known, known.cause, line), mend: filled(known, known.mend, line), line };
+      return { cause: fillPlaceholder(known, known.cause, line), mend: fillPlaceholder(known, known.mend, line), line };
   }
   return null;
 }
 
-function filled({ pattern }: RestartCause, text: string, line: string): string {
+function fillPlaceholder({ pattern }: RestartCause, text: string, line: string): string {
   const [, ...groups] = pattern.exec(line) ?? [];
-  const filling = groups.find((group) => group !== undefined) ?? '';
-  return text.replace('$1', () => filling).replace(/[: ]+$/, '');
+  const captured = groups.find((group) => group !== undefined) ?? '';
+  return text.replace('$1', () => captured).replace(/[: ]+$/, '');
 }

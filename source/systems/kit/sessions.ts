@@ -1,7 +1,7 @@
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { Access, Engine } from '../../engine/types.ts';
-import type { Snapshot, Stranded } from '../../stack/snapshot.ts';
-import type { Open } from '../system.ts';
+import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
+import type { OpenProbe } from '../system.ts';
 
 /** A client session on a member. */
 export type Session = {
@@ -33,7 +33,7 @@ export type Session = {
 };
 
 /** A slow log entry. `at` is in epoch ms. */
-export type Slow = Pick<Session, 'id' | 'application'> & {
+export type SlowCommand = Pick<Session, 'id' | 'application'> & {
   readonly at: number;
   readonly tookMs: number;
   readonly command: string;
@@ -41,59 +41,68 @@ export type Slow = Pick<Session, 'id' | 'application'> & {
 };
 
 /** A member's counter of rejections or evictions. `count` is the total, `added` the increase since watching began. */
-export type Refusal = { readonly id: string; readonly count: number; readonly added: number; readonly why: string };
+export type RefusalCounter = {
+  readonly id: string;
+  readonly count: number;
+  readonly added: number;
+  readonly why: string;
+};
 
 export type LargeKey = Readonly<Record<'id' | 'name' | 'database' | 'type', string>> & { readonly bytes: number };
-type Scan = { readonly scanned: number; readonly total: number; readonly done: boolean };
-export type Scanned = Scan & { readonly largest: readonly LargeKey[] };
+type KeyScanProgress = { readonly scanned: number; readonly total: number; readonly done: boolean };
+export type KeyScanResult = KeyScanProgress & { readonly largest: readonly LargeKey[] };
 
 /** Advice for a client that stays on the former leader (`stranded`), recovers late, or has requests that hang. */
-export type Cure = { readonly of: 'stranded' | 'late' | 'hangs'; readonly text: string; readonly source: string };
+export type ClientRemedy = {
+  readonly of: 'stranded' | 'late' | 'hangs';
+  readonly text: string;
+  readonly source: string;
+};
 
 /** A client's language runtime, which determines its database driver. */
-export type Runtime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
+export type ClientRuntime = 'node' | 'python' | 'java' | 'libpq' | 'unknown';
 
 /** A remedy that applies only to clients with one of these runtimes, or to all clients if `runtimes` is absent. */
-export type RuntimeCure = Cure & { readonly runtimes?: readonly Runtime[] };
+export type RuntimeRemedy = ClientRemedy & { readonly runtimes?: readonly ClientRuntime[] };
 
 /** Access to a member's log. `id` is the id of its container. */
 export type MemberLog = { readonly engine: Pick<Engine, 'logs'>; readonly id: string };
 
 /** Queries about a system's clients. Unsupported ones are omitted. All of them can throw StackError. */
-export type Clients = {
+export type ClientQueries = {
   /** Lists the sessions. The system's `end-session` action terminates one. */
-  readonly sessions: Open<readonly Session[]>;
-  readonly slow?: Open<readonly Slow[]>;
-  readonly refusals?: Open<readonly Refusal[]>;
+  readonly sessions: OpenProbe<readonly Session[]>;
+  readonly slow?: OpenProbe<readonly SlowCommand[]>;
+  readonly refusals?: OpenProbe<readonly RefusalCounter[]>;
   /** Finds the largest keys. Each call continues the scan. */
-  readonly keys?: Open<Scanned>;
+  readonly keys?: OpenProbe<KeyScanResult>;
   /** Return a session's full query text (`whole`) and its query plan (`explain`), with passwords redacted. */
-  readonly whole?: (way: Access, session: Session) => Promise<string>;
-  readonly explain?: (way: Access, session: Session) => Promise<string>;
+  readonly whole?: (access: Access, session: Session) => Promise<string>;
+  readonly explain?: (access: Access, session: Session) => Promise<string>;
   /** Returns the sessions that are trying to write to a member that is not the leader. */
-  readonly writing?: (sessions: readonly Session[], way: Access, log: MemberLog) => Promise<readonly Session[]>;
+  readonly writing?: (sessions: readonly Session[], access: Access, log: MemberLog) => Promise<readonly Session[]>;
   /** Whether the member was the previous leader and lost that role recently. */
-  readonly hasLed?: (of: Stranded, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
-  readonly cures?: readonly RuntimeCure[];
+  readonly hasLed?: (of: StrandedClient, snapshot: Snapshot, log: MemberLog) => Promise<boolean>;
+  readonly cures?: readonly RuntimeRemedy[];
 };
 
 /** The member that a table row belongs to. `key` identifies the row across all members. */
-export type At = {
+export type RowMember = {
   readonly key: string;
-  readonly system: System;
+  readonly system: SystemName;
   readonly member: string;
   readonly leads: boolean;
   readonly role: string;
 };
 
 /** Names the client by its container, or else by its local program, or else by its address. */
-export type From = { readonly client: string };
+export type RowClient = { readonly client: string };
 
-export type SessionRow = Session & At & From;
+export type SessionRow = Session & RowMember & RowClient;
 
 /** One client's connections to one member. `states` look like `3 idle`. `ageMs` is the oldest one's age, null if unknown. */
-export type Talk = At &
-  From & {
+export type ClientConnectionGroup = RowMember &
+  RowClient & {
     readonly connections: number;
     readonly states: readonly string[];
     readonly applications: readonly string[];
@@ -103,33 +112,33 @@ export type Talk = At &
 export type SessionView = 'sessions' | 'clients' | 'slow' | 'refusals' | 'keys';
 
 /** Builds a session key that is unique across all members. */
-export const keyOf = ({ system, member }: Pick<SessionRow, 'system' | 'member'>, id: string): string =>
+export const sessionKeyOf = ({ system, member }: Pick<SessionRow, 'system' | 'member'>, id: string): string =>
   `${system} ${member} ${id}`;
 
 /** A session in the blocking tree, nested under the session that blocks it. */
-export type PlacedSession = SessionRow & {
+export type BlockingTreeSession = SessionRow & {
   readonly depth: number;
   /** Number of sessions that this one blocks, directly or indirectly. */
   readonly holdsUp: number;
 };
 
-export type SessionsSeen = {
+export type SessionsState = {
   /** In blocking-tree order, with the sessions that block others first. */
-  readonly rows: readonly PlacedSession[];
-  readonly talks?: readonly Talk[];
-  readonly slow?: readonly (Slow & At & From)[];
-  readonly refusals?: readonly (Refusal & At)[];
-  readonly keys?: readonly (LargeKey & At)[];
-  readonly scans?: readonly Scan[];
+  readonly rows: readonly BlockingTreeSession[];
+  readonly talks?: readonly ClientConnectionGroup[];
+  readonly slow?: readonly (SlowCommand & RowMember & RowClient)[];
+  readonly refusals?: readonly (RefusalCounter & RowMember)[];
+  readonly keys?: readonly (LargeKey & RowMember)[];
+  readonly scans?: readonly KeyScanProgress[];
   /** One sentence for each member that could not be queried, with the reason. */
   readonly unread: readonly string[];
 };
 
-export type Sessions = {
+export type SessionMonitor = {
   /** Polls all members for the view's data once a second, except while `isHeld`. Returns a function that stops polling. */
   watch(view?: SessionView, isHeld?: () => boolean): () => void;
   whole(row: SessionRow): Promise<string>;
   explain(row: SessionRow): Promise<string>;
   /** `get` returns null until a member has answered. */
-  readonly latest: { get(): SessionsSeen | null; subscribe(listener: () => void): () => void };
+  readonly latest: { get(): SessionsState | null; subscribe(listener: () => void): () => void };
 };

@@ -2,10 +2,10 @@ import * as format from '../../base/format.ts';
 import type { Level, RowReading } from '../../stack/report.ts';
 import { type Cell, cell } from '../../text/plain-table.ts';
 
-type Part = { readonly verdict: Level; readonly members: readonly RowReading[] };
+type SystemStatusReport = { readonly verdict: Level; readonly members: readonly RowReading[] };
 
 /** Describes how the `status` command prints one system. */
-export type StatusPart<Report extends Part = Part> = {
+export type StatusTableSpec<Report extends SystemStatusReport = SystemStatusReport> = {
   /** Returns the facts printed next to the system's name and verdict, most important first. */
   facts(report: Report): readonly string[];
   readonly columns: readonly (string | Cell)[];
@@ -18,8 +18,8 @@ export const nameCell = (row: RowReading, mark: boolean): Cell =>
   cell(`${row.name}${mark ? ' ★' : ''}`, mark ? 'bold' : undefined);
 
 /** Builds the note cell: the status, age and error of the reading if it is not ok, and otherwise the given notes. */
-export function note(row: { reading: string; ageMs: number | null; error?: string }, ...others: string[]): Cell {
-  if (row.reading === 'ok') return cell(others.filter(Boolean).join(', '), 'yellow');
+export function noteCell(row: { reading: string; ageMs: number | null; error?: string }, ...notes: string[]): Cell {
+  if (row.reading === 'ok') return cell(notes.filter(Boolean).join(', '), 'yellow');
   if (row.reading === 'absent' && row.error !== undefined) return cell(row.error, 'red');
   const since = row.ageMs === null || row.reading === 'absent' ? '' : ` ${format.age(row.ageMs)}`;
   return cell(
@@ -29,7 +29,8 @@ export function note(row: { reading: string; ageMs: number | null; error?: strin
 }
 
 /** Returns `value` only if the row's reading is ok or stale, so that outdated metrics are not shown as current. */
-export const now = <T>(row: RowReading, value: T): T | null =>
+export const valueIfCurrent = <T>(row: RowReading, value: T): T | null =>
   row.reading === 'ok' || row.reading === 'stale' ? value : null;
 
-export const rtt = (ms: number | null): string => (ms === null ? format.none : ms < 1 ? '<1ms' : `${Math.round(ms)}ms`);
+export const formatRtt = (ms: number | null): string =>
+  ms === null ? format.none : ms < 1 ? '<1ms' : `${Math.round(ms)}ms`;

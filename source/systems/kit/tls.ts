@@ -30,13 +30,13 @@ function contextFor(ca: NonNullable<SslPolicy['ca']>, certificate: Certificate |
   // An empty list trusts no CA. An intermediate CA is trusted like a root, as in etcd.
   const context =
     known.get(certificate?.cert) ??
-    tls.createSecureContext({ ca: ca.flatMap(expand), allowPartialTrustChain: true, ...keyPair(certificate) });
+    tls.createSecureContext({ ca: ca.flatMap(expandCa), allowPartialTrustChain: true, ...keyPair(certificate) });
   contexts.set(ca, known.set(certificate?.cert, context));
   return context;
 }
 
 /** Expands `system` to the system's CAs. Before 22.15, Node cannot read them and has only its bundled list. */
-const expand = (ca: string): readonly string[] =>
+const expandCa = (ca: string): readonly string[] =>
   ca !== 'system' ? [ca] : (tls.getCACertificates?.('system') ?? []).concat(tls.rootCertificates);
 
 function checkHostNames(names: readonly string[], peer: PeerCertificate): Error | undefined {

@@ -1,20 +1,20 @@
-import type { System } from '../../base/topology.ts';
+import type { SystemName } from '../../base/topology.ts';
 import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';
-import type { Run } from '../../engine/run.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
 import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { PatroniSettle } from '../patroni/actions/settle.ts';
-import type { RedisSettle } from '../redis/actions/settle.ts';
+import type { PatroniConfigUndo } from '../patroni/actions/settle.ts';
+import type { RedisSwitchoverUndo } from '../redis/actions/settle.ts';
 
 /** The observed state of the stack at one moment. */
-export type Seen = { readonly snapshot: Snapshot; readonly report: Report };
+export type StackState = { readonly snapshot: Snapshot; readonly report: Report };
 
 /** The target of an action: a container, a member and its container, a cluster (no container), or the whole stack. */
 export type Target = {
   /** The display name of the service, container, member, system or stack. */
   readonly name: string;
-  readonly system: System | null;
+  readonly system: SystemName | null;
   /** The member's name within its system; null if the target is not a member. */
   readonly member: string | null;
   /** Name of the container. */
@@ -25,13 +25,13 @@ export type Target = {
  * `safe`: clients notice nothing. `disrupts`: a member or writes stop for a while. `destroys`: data, a container or
  * something else is lost for good, so the user must confirm by typing the target's name.
  */
-export type Danger = 'safe' | 'disrupts' | 'destroys';
+export type DangerLevel = 'safe' | 'disrupts' | 'destroys';
 
 /** Determines on which rows the menu offers an action, and under which heading. */
-export type Scope = 'container' | 'member' | 'cluster' | 'stack' | 'profile';
+export type ActionScope = 'container' | 'member' | 'cluster' | 'stack' | 'profile';
 
 /** A prompt for input that the action needs before it can be previewed. */
-export type Ask = {
+export type ActionPrompt = {
   /** The prompt's label, such as `Setting and value` or `File`. */
   readonly what: string;
   /** Example input. */
@@ -40,12 +40,12 @@ export type Ask = {
 };
 
 /** An option in the confirmation dialog. Enter selects the first one. Only the action interprets the id. */
-export type Choice = { readonly id: string; readonly label: string };
+export type ActionChoice = { readonly id: string; readonly label: string };
 
 export type DiffLine = { readonly sign: '+' | '-' | ' '; readonly text: string };
 
 /** What an action would do in the current state. Two previews are equivalent if their JSON is equal. */
-export type Preview = {
+export type ActionPreview = {
   /** Sentences that describe what is affected, what stops, and for how long. */
   readonly effects: readonly string[];
   /** The exact requests and commands that will be sent, without secrets. */
@@ -55,22 +55,22 @@ export type Preview = {
   /** The change to a setting; empty if the action changes no setting. */
   readonly diff: readonly DiffLine[];
   /** Never empty. */
-  readonly choices: readonly Choice[];
+  readonly choices: readonly ActionChoice[];
   /** A sentence that explains why the action cannot run; null if it can. */
   readonly refused: string | null;
 };
 
 /** The input for previewing an action. */
-export type Given = {
+export type ActionContext = {
   /** Never empty. Holds several targets only if the action sets `many`. */
   readonly targets: readonly Target[];
   /** The user's answer to the `ask` prompt; '' if the action has no prompt. */
   readonly input: string;
-  readonly seen: Seen;
-  readonly means: ActionMeans;
+  readonly seen: StackState;
+  readonly means: ActionDependencies;
 };
 
-export type Running = Given & {
+export type ActionRunContext = ActionContext & {
   /** Id of the option that the user chose. */
   readonly choice: string;
   /** Reports that a step has started or finished, such as `patroni2 restarted`. */
@@ -87,29 +87,29 @@ export type Action = {
   readonly label: string;
   /** A one-sentence description. */
   readonly does: string;
-  readonly scope: Scope;
+  readonly scope: ActionScope;
   /** For member and cluster actions, the system they apply to; null means every system. */
-  readonly system: System | null;
-  readonly danger: Danger;
+  readonly system: SystemName | null;
+  readonly danger: DangerLevel;
   /** Whether the action accepts several selected targets at once. */
   readonly many: boolean;
-  readonly ask: Ask | null;
+  readonly ask: ActionPrompt | null;
   /** For a profile action, the services of the profile. */
   readonly services?: readonly string[];
   /** Returns why the action is unavailable (shown after "not now: "), or null if it is available. Must be cheap and pure. */
-  unavailable(target: Target, seen: Seen): string | null;
+  unavailable(target: Target, state: StackState): string | null;
   /** Works out what the action would do, without changing anything. @throws StackError */
-  preview(given: Given): Promise<Preview>;
+  preview(context: ActionContext): Promise<ActionPreview>;
   /** Runs the action and waits for each step to take effect. Resolves with a one-sentence result. @throws StackError */
-  run(running: Running): Promise<string>;
+  run(context: ActionRunContext): Promise<string>;
 };
 
 /** A step, stored in the fault journal, that undoes what an interrupted action left behind. */
-export type ActionUndo = RedisSettle | PatroniSettle | SystemUndo;
+export type ActionUndo = RedisSwitchoverUndo | PatroniConfigUndo | SystemUndo;
 /** An undo step that the journal stores without interpreting it: `System.undo[action]` of that system runs it. */
 export type SystemUndo = {
   readonly op: 'system';
-  readonly system: System;
+  readonly system: SystemName;
   readonly action: string;
   /** Names the change in messages, such as `pause of pgbouncer`. */
   readonly name: string;
@@ -120,7 +120,7 @@ export type SystemUndo = {
 export type ContainerUndo = { readonly op: 'start' | 'end'; readonly container: string; readonly name: string };
 
 /** The dependencies of actions. Connections are opened on first use. */
-export type ActionMeans = {
+export type ActionDependencies = {
   readonly engine: Engine;
   readonly env: NodeJS.ProcessEnv;
   /** Name of the selected Compose project or stack. */
@@ -130,16 +130,16 @@ export type ActionMeans = {
   /** Lists the project's containers, including stopped ones. */
   readonly containers: () => Promise<readonly ContainerDetails[]>;
   /** Returns the most recently observed state. */
-  readonly seen: () => Seen | null;
+  readonly seen: () => StackState | null;
   /** Resolves with the first state that meets the condition. @throws StackError `timeout`, whose message includes `what` */
   readonly until: (
-    fulfilled: (seen: Seen) => boolean,
-    patience: { readonly deadlineMs: number; readonly what: string; readonly signal?: AbortSignal },
-  ) => Promise<Seen>;
+    condition: (state: StackState) => boolean,
+    waitOptions: { readonly deadlineMs: number; readonly what: string; readonly signal?: AbortSignal },
+  ) => Promise<StackState>;
   /** Returns the containers' compose project and a Compose runner. @throws StackError `precondition` if there is no file */
-  readonly compose: () => Promise<ComposeMeans>;
+  readonly compose: () => Promise<ComposeDependencies>;
   /** Runs `docker` or `podman` against the selected engine. */
-  readonly cli: Run;
+  readonly cli: RunSubprocess;
   /** Describes each journal entry in one sentence: changes in progress, and changes that were never undone. */
   readonly unsettled: () => Promise<readonly string[]>;
   /**
@@ -154,14 +154,14 @@ export type ActionMeans = {
    * to that function to keep the entry for `settle`.
    */
   readonly keep: (
-    what: string,
+    description: string,
     undo: readonly (ActionUndo | ContainerUndo)[],
     /** `maxMs`: after this time the change is undone even if this process is still running. Default: one hour. */
     options?: { readonly maxMs?: number },
-  ) => Promise<(how?: { readonly left: boolean }) => Promise<void>>;
+  ) => Promise<(options?: { readonly left: boolean }) => Promise<void>>;
 };
 
-export type ComposeMeans = {
+export type ComposeDependencies = {
   readonly project: ComposeProject;
   /** Returns a Compose runner with these profiles enabled. */
   readonly with: (profiles: readonly string[]) => Compose;
@@ -181,25 +181,25 @@ export type ActionProgress = {
   /** The result message, or the reason for the failure. */
   readonly result: string | null;
   /** The current preview. Set if the action was not started because this differs from the preview that the user confirmed. */
-  readonly fresh?: Preview;
+  readonly fresh?: ActionPreview;
 };
 
 /** Lets the UI preview and run actions. Only one action runs at a time. */
-export type Actions = {
+export type ActionController = {
   /** Returns all actions. Those for Compose profiles are included once `refresh` has read the compose file. */
   list(): readonly Action[];
   refresh(): Promise<void>;
   /** @throws StackError */
-  preview(action: Action, targets: readonly Target[], input: string, seen: Seen): Promise<Preview>;
+  preview(action: Action, targets: readonly Target[], input: string, state: StackState): Promise<ActionPreview>;
   readonly progress: { get(): ActionProgress | null; subscribe(listener: () => void): () => void };
   /** @throws StackError if an action is already running */
   start(
     action: Action,
-    how: {
+    options: {
       readonly targets: readonly Target[];
       readonly input: string;
       readonly choice: string;
-      readonly preview: Preview;
+      readonly preview: ActionPreview;
     },
   ): void;
   /** Asks the running action to stop at the next safe point, and resolves when it has ended. */

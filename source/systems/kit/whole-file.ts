@@ -8,16 +8,18 @@ import type { Writable } from 'node:stream';
 import { StackError } from '../../base/errors.ts';
 
 /** Resolves a path that the user typed, relative to the working directory or, with `~/`, to the home directory. */
-export const pathOf = (typed: string): string =>
+export const resolveUserPath = (typed: string): string =>
   typed.startsWith('~/') ? join(homedir(), typed.slice(2)) : resolve(typed);
 
 /** Checks an output path. `obstacle` is why it cannot be written, or null. `exists` means a file would be replaced. */
-export async function wayTo(path: string): Promise<{ readonly exists: boolean; readonly obstacle: string | null }> {
+export async function checkOutputPath(
+  path: string,
+): Promise<{ readonly exists: boolean; readonly obstacle: string | null }> {
   const [folder, file, part] = await Promise.all([kindOf(dirname(path)), kindOf(path), kindOf(`${path}.part`)]);
   const exists = file !== null;
   if (folder !== 'folder') return { exists, obstacle: `there is no folder ${dirname(path)}` };
   if (file === 'folder') return { exists, obstacle: `${path} is a folder` };
-  return { exists, obstacle: part === null ? null : inTheWay(path) };
+  return { exists, obstacle: part === null ? null : partFileExistsMessage(path) };
 }
 
 async function kindOf(path: string): Promise<'folder' | 'other' | null> {
@@ -26,27 +28,27 @@ async function kindOf(path: string): Promise<'folder' | 'other' | null> {
   return found.isDirectory() ? 'folder' : 'other';
 }
 
-const inTheWay = (path: string): string =>
+const partFileExistsMessage = (path: string): string =>
   `${path}.part is there: of one that is being written, or was killed while it was; remove it first`;
 
 /**
  * Writes a file atomically: writes FILE.part, renames it once the data is on disk, and deletes it on failure. Only the
  * owner can read the file. @throws StackError `precondition`, or any error that `fill` throws
  */
-export async function writeWhole<T>(path: string, fill: (file: Writable) => Promise<T>): Promise<T> {
+export async function writeFileAtomically<T>(path: string, fill: (file: Writable) => Promise<T>): Promise<T> {
   const part = `${path}.part`;
   // `flush` syncs the data to disk before the file is closed.
   const file = createWriteStream(part, { flags: 'wx', mode: 0o600, flush: true });
-  const sweep = () => rmSync(part, { force: true });
+  const removePartFile = () => rmSync(part, { force: true });
   const closed = once(file, 'close');
   closed.catch(() => {}); // the error is thrown by whichever await hits it first
   try {
     await once(file, 'open');
   } catch (error) {
-    throw cannotWrite(path, error);
+    throw toWriteError(path, error);
   }
   // A second Ctrl+C exits immediately, without running the catch block below.
-  process.once('exit', sweep);
+  process.once('exit', removePartFile);
   try {
     const result = await fill(file);
     file.end();
@@ -55,19 +57,19 @@ export async function writeWhole<T>(path: string, fill: (file: Writable) => Prom
     return result;
   } catch (error) {
     file.destroy();
-    sweep();
-    throw cannotWrite(path, error);
+    removePartFile();
+    throw toWriteError(path, error);
   } finally {
-    process.off('exit', sweep);
+    process.off('exit', removePartFile);
   }
 }
 
 /** Converts a file system error to a readable StackError. Returns other errors unchanged. */
-function cannotWrite(path: string, error: unknown): unknown {
+function toWriteError(path: string, error: unknown): unknown {
   const { code, syscall } = (error ?? {}) as { code?: unknown; syscall?: unknown };
   if (error instanceof StackError || typeof code !== 'string' || typeof syscall !== 'string') return error;
   if (!['open', 'write', 'fsync', 'rename', 'close'].includes(syscall)) return error;
-  if (code === 'EEXIST') return new StackError('precondition', inTheWay(path), { cause: error });
-  const why = { ENOENT: 'there is no such folder', EACCES: 'you may not', ENOSPC: 'the disk is full' }[code] ?? code;
-  return new StackError('precondition', `${path} can't be written: ${why}`, { cause: error });
+  if (code === 'EEXIST') return new StackError('precondition', partFileExistsMessage(path), { cause: error });
+  const reason = { ENOENT: 'there is no such folder', EACCES: 'you may not', ENOSPC: 'the disk is full' }[code] ?? code;
+  return new StackError('precondition', `${path} can't be written: ${reason}`, { cause: error });
 }

@@ -1,27 +1,32 @@
 import type { Fact } from '../../base/events.ts';
 import { list } from '../../base/format.ts';
-import { highest } from '../../base/members.ts';
+import { maxOrNull } from '../../base/members.ts';
 import type { Difference } from '../../stack/differences.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { arrow, fact, type Mood, pairs, tell } from '../kit/changes.ts';
-import type { Meaning } from '../system.ts';
-import { isSync } from './rows.ts';
+import { createDifference, type DifferenceLevel, fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
+import type { FactMeaning } from '../system.ts';
+import { isSyncRole } from './rows.ts';
 
 /** Lists the changes between two reports: leader, writability, sync standbys, maintenance mode and streaming. */
 export function patroniChanges(old: PatroniReport, now: PatroniReport): Difference[] {
-  const say = (level: Mood, text: string, subject: string | null = null) => tell('patroni', level, text, subject);
-  const syncOf = (report: PatroniReport) => report.members.filter((row) => isSync(row.role)).map((row) => row.name);
-  const [syncWas, syncIs] = [list(syncOf(old)), list(syncOf(now))];
+  const change = (level: DifferenceLevel, text: string, subject: string | null = null) =>
+    createDifference('patroni', level, text, subject);
+  const syncOf = (report: PatroniReport) => report.members.filter((row) => isSyncRole(row.role)).map((row) => row.name);
+  const [oldSync, newSync] = [list(syncOf(old)), list(syncOf(now))];
   // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
-  const timelineWas = old.timeline ?? highest(old.members.map((row) => row.timeline));
+  const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
   const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
   return [
     ...(old.leader !== now.leader
       ? [
           now.leader === null
-            ? { ...say('bad', 'no leader'), ...fact('patroni.leader', null) }
+            ? { ...change('bad', 'no leader'), ...fact('patroni.leader', null) }
             : {
-                ...say('info', `${now.leader} leads · TL ${arrow(timelineWas, now.timeline)}`, now.leader),
+                ...change(
+                  'info',
+                  `${now.leader} leads · TL ${formatTransition(oldTimeline, now.timeline)}`,
+                  now.leader,
+                ),
                 ...fact('patroni.leader', now.leader, ...timeline),
               },
         ]
@@ -30,18 +35,18 @@ export function patroniChanges(old: PatroniReport, now: PatroniReport): Differen
       ? [
           now.writable
             ? {
-                ...say('good', `${now.leader ?? 'the primary'} is writable`, now.leader),
+                ...change('good', `${now.leader ?? 'the primary'} is writable`, now.leader),
                 ...fact('patroni.writable', 'yes'),
               }
-            : { ...say('bad', 'not writable'), ...fact('patroni.writable', 'no') },
+            : { ...change('bad', 'not writable'), ...fact('patroni.writable', 'no') },
         ]
       : []),
-    ...(syncWas !== syncIs && now.leader !== null
+    ...(oldSync !== newSync && now.leader !== null
       ? [
-          syncIs === ''
-            ? { ...say('warning', 'no sync standby'), ...fact('patroni.sync', null) }
+          newSync === ''
+            ? { ...change('warning', 'no sync standby'), ...fact('patroni.sync', null) }
             : {
-                ...say('info', `sync standby ${syncWas === '' ? '' : `${syncWas} → `}${syncIs}`),
+                ...change('info', `sync standby ${oldSync === '' ? '' : `${oldSync} → `}${newSync}`),
                 ...fact('patroni.sync', syncOf(now).join(', ')),
               },
         ]
@@ -49,26 +54,28 @@ export function patroniChanges(old: PatroniReport, now: PatroniReport): Differen
     ...(old.paused !== now.paused
       ? [
           {
-            ...say(now.paused ? 'warning' : 'good', now.paused ? 'paused: no automatic failover' : 'resumed'),
+            ...change(now.paused ? 'warning' : 'good', now.paused ? 'paused: no automatic failover' : 'resumed'),
             ...fact('patroni.paused', now.paused ? 'yes' : 'no'),
           },
         ]
       : []),
-    ...pairs(old.members, now.members).flatMap(({ was, is }) => {
+    ...pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
       const streamed = was.state === 'streaming';
       const streams = is.state === 'streaming';
       return [
-        ...(streams && !streamed ? [say('good', `${is.name} streams`, is.name)] : []),
+        ...(streams && !streamed ? [change('good', `${is.name} streams`, is.name)] : []),
         ...(streamed && !streams && is.reading === 'ok' && is.name !== now.leader
-          ? [say('warning', `${is.name} does not stream (${is.state ?? 'unknown'})`, is.name)]
+          ? [change('warning', `${is.name} does not stream (${is.state ?? 'unknown'})`, is.name)]
           : []),
-        ...(is.pendingRestart && !was.pendingRestart ? [say('info', `${is.name} waits for a restart`, is.name)] : []),
+        ...(is.pendingRestart && !was.pendingRestart
+          ? [change('info', `${is.name} waits for a restart`, is.name)]
+          : []),
       ];
     }),
   ];
 }
 
-export function patroniMeaning({ topic, value }: Fact): Meaning {
+export function interpretPatroniFact({ topic, value }: Fact): FactMeaning {
   if (topic === 'patroni.writable') return { taken: value === 'yes' };
   return { elected: topic === 'patroni.leader' && value !== null };
 }

@@ -1,13 +1,13 @@
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { etcdClusters } from '../etcd/clusters.ts';
-import { beatsAmong, type Cluster } from '../kit/clusters.ts';
+import { type Cluster, heartbeatForMembers } from '../kit/clusters.ts';
 
-type Row = NonNullable<Snapshot['patroni']>[number];
+type PatroniSnapshotRow = NonNullable<Snapshot['patroni']>[number];
 
 /** Groups members by scope (as reported, else as configured) and Citus group. Members with no known scope join the first. */
 export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const nodes = snapshot.patroni ?? [];
-  const clusterOf = ({ cluster, reading }: Row): string | null => {
+  const clusterOf = ({ cluster, reading }: PatroniSnapshotRow): string | null => {
     const scope = reading.value?.scope;
     // Only the configured name includes the Citus group, as in `scope/1`.
     return (scope === undefined || cluster?.startsWith(`${scope}/`) ? cluster : scope) ?? null;
@@ -15,19 +15,22 @@ export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   const groups = Map.groupBy(nodes, clusterOf);
   const unknown = groups.get(null) ?? [];
   groups.delete(null);
-  const inOrder = [...groups].toSorted(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1));
-  if (inOrder.length < 2) return [{ name: inOrder[0]?.[0] ?? '', snapshot: withStore(snapshot, nodes) }];
-  return inOrder.map(([name, members], index) => {
+  const sorted = [...groups].toSorted(([a], [b]) => ((a ?? '') < (b ?? '') ? -1 : 1));
+  if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: withOwnEtcdCluster(snapshot, nodes) }];
+  return sorted.map(([name, members], index) => {
     const patroni = index === 0 ? nodes.filter((node) => members.includes(node) || unknown.includes(node)) : members;
     return {
       name: name ?? '',
-      snapshot: withStore({ ...snapshot, patroni, ...beatsAmong(snapshot, 'patroni', patroni) }, patroni),
+      snapshot: withOwnEtcdCluster(
+        { ...snapshot, patroni, ...heartbeatForMembers(snapshot, 'patroni', patroni) },
+        patroni,
+      ),
     };
   });
 }
 
 /** If there are several etcd clusters, keeps only the one named in Patroni's configuration. */
-function withStore(snapshot: Snapshot, members: readonly Row[]): Snapshot {
+function withOwnEtcdCluster(snapshot: Snapshot, members: readonly PatroniSnapshotRow[]): Snapshot {
   const stores = etcdClusters(snapshot);
   if (stores.length < 2) return snapshot;
   const named = members.flatMap(({ keptBy = [] }) => keptBy);

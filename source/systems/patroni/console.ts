@@ -1,8 +1,8 @@
 import { posix } from 'node:path';
 import type { Access, ContainerDetails } from '../../engine/types.ts';
 import { commandsOf } from '../find/command.ts';
-import { nobody } from '../find/finding.ts';
-import { type SystemConsole, thenShell } from '../kit/actions/console.ts';
+import { noCredentials } from '../find/finding.ts';
+import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { portInside } from '../kit/connection-parts.ts';
 
 export const psql: SystemConsole = {
@@ -19,24 +19,24 @@ export const psql: SystemConsole = {
 /** Runs `patronictl list`, then opens a shell with the environment that patronictl and psql need. */
 export const patronictl: SystemConsole = {
   clients: ['patronictl'],
-  command: (ground) => ({
-    ...thenShell(['patronictl list'], ground),
-    env: { ...patronictlEnv(ground.details), ...postgresEnv(ground.access, ground.details) },
+  command: (context) => ({
+    ...commandsThenShell(['patronictl list'], context),
+    env: { ...patronictlEnv(context.details), ...postgresEnv(context.access, context.details) },
     name: 'patronictl',
   }),
 };
 
 /** Returns the libpq variables. Connects over TCP like a client: to loopback first, then to the container's addresses. */
 export function postgresEnv({ postgres }: Access, details: ContainerDetails): Readonly<Record<string, string>> {
-  const { username, password } = postgres?.credentials ?? nobody;
-  const shown = postgres?.certificate?.files;
+  const { username, password } = postgres?.credentials ?? noCredentials;
+  const certificateFiles = postgres?.certificate?.files;
   const addresses = details.networks.map(({ address }) => address).filter((address) => address !== null);
   return {
     PGHOST: ['127.0.0.1', ...addresses].join(','),
     PGPORT: String(portInside(postgres?.endpoint ?? null, details, 5432)),
     PGDATABASE: postgres?.database ?? 'postgres',
     PGCONNECT_TIMEOUT: '3',
-    ...(shown === undefined ? {} : { PGSSLCERT: shown.cert, PGSSLKEY: shown.key }),
+    ...(certificateFiles === undefined ? {} : { PGSSLCERT: certificateFiles.cert, PGSSLKEY: certificateFiles.key }),
     ...(username === null ? {} : { PGUSER: username }),
     ...(password === null ? {} : { PGPASSWORD: password }),
   };
@@ -48,6 +48,6 @@ function patronictlEnv({ argv, env }: ContainerDetails): Readonly<Record<string,
   // Patroni's only argument is its configuration file or directory.
   const file = commandsOf(argv, env)
     .filter(({ program }) => /^patroni(\.py)?$/.test(program))
-    .flatMap(({ args }) => args.filter((word) => posix.isAbsolute(word)))[0];
+    .flatMap(({ args }) => args.filter((arg) => posix.isAbsolute(arg)))[0];
   return file === undefined ? {} : { PATRONICTL_CONFIG_FILE: file };
 }

@@ -1,26 +1,33 @@
 import { posix } from 'node:path';
-import { absolute, firstOf, type MemberConfig, parseYaml, type ReadFile, textAt } from '../find/config.ts';
-import type { Finding } from '../find/finding.ts';
+import {
+  type MemberConfig,
+  onlyAbsolutePath,
+  parseYaml,
+  type ReadFile,
+  readFirstExisting,
+  textAt,
+} from '../find/config.ts';
+import type { Discovery } from '../find/finding.ts';
 
 type Tree = NonNullable<MemberConfig['file']>;
 
-const usualFiles = ['/etc/patroni/patroni.yml', '/etc/patroni.yml', '/home/postgres/postgres.yml'];
+const defaultConfigPaths = ['/etc/patroni/patroni.yml', '/etc/patroni.yml', '/home/postgres/postgres.yml'];
 const isYaml = (name: string): boolean => /\.ya?ml$/.test(name);
 
 /** Reads Patroni's config: one file, or a directory's YAML files alphabetically (patroni/config.py, _load_config_path). */
-export const readPatroniConfig: Finding['file'] = async ({ args, env }, read) => {
+export const readPatroniConfig: Discovery['file'] = async ({ args, env }, read) => {
   const inline = env.PATRONI_CONFIGURATION ?? env.SPILO_CONFIGURATION;
   if (inline) return parseYaml(inline);
-  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(absolute);
+  const paths = [...args, env.PATRONI_CONFIG_FILE].flatMap(onlyAbsolutePath);
   const named = paths.filter(isYaml);
-  if (named.length > 0) return parseYaml(await firstOf(named, read));
+  if (named.length > 0) return parseYaml(await readFirstExisting(named, read));
   for (const folder of paths) {
     const names = ((await read.list?.(folder)) ?? []).filter(isYaml).sort();
     const trees = await Promise.all(names.map(async (name) => parseYaml(await read(posix.join(folder, name)))));
     if (trees.length > 0) return trees.reduce<Tree>((merged, tree) => patch(merged, tree ?? {}), {});
   }
-  const isSettled = Boolean(env.PATRONI_SUPERUSER_PASSWORD || env.PGPASSWORD_SUPERUSER);
-  return parseYaml(await firstOf(isSettled ? [] : usualFiles, read));
+  const hasPasswordInEnv = Boolean(env.PATRONI_SUPERUSER_PASSWORD || env.PGPASSWORD_SUPERUSER);
+  return parseYaml(await readFirstExisting(hasPasswordInEnv ? [] : defaultConfigPaths, read));
 };
 
 const isTree = (value: unknown): value is Tree => typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -39,7 +46,7 @@ function patch(base: Tree, change: Tree): Tree {
 const isOn = (value: string | null): boolean => /^(on|true|yes|1)$/i.test(value ?? '');
 
 /** Locates the certificates of the REST API and of PostgreSQL (Patroni's manual, "YAML Configuration Settings"). */
-export const patroniServerFiles: NonNullable<Finding['serverFiles']> = async ({ env, file }, read) => {
+export const patroniServerFiles: NonNullable<Discovery['serverFiles']> = async ({ env, file }, read) => {
   const at = (section: string, name: string) =>
     env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
   const superuser = (name: string) =>
@@ -74,7 +81,7 @@ export const patroniServerFiles: NonNullable<Finding['serverFiles']> = async ({ 
 
 /** Patroni writes each parameter as `name = 'value'` (patroni/postgresql/config.py, ConfigWriter). */
 async function readSslParameters(folder: string | null, read: ReadFile): Promise<Tree | null> {
-  const text = await firstOf(absolute(folder && posix.join(folder, 'postgresql.conf')), read);
+  const text = await readFirstExisting(onlyAbsolutePath(folder && posix.join(folder, 'postgresql.conf')), read);
   if (text === null) return null;
   return Object.fromEntries([...text.matchAll(/^(ssl\w*) = '(.*)'$/gm)].map(([, name, value]) => [name, value]));
 }

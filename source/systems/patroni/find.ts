@@ -1,15 +1,15 @@
 import { type MemberConfig, textAt, textsAt } from '../find/config.ts';
-import { type Finding, nobody } from '../find/finding.ts';
-import { portOf, wholeNumber } from '../find/ports.ts';
+import { type Discovery, noCredentials } from '../find/finding.ts';
+import { parsePlainPort, portOf } from '../find/ports.ts';
 
 /** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */
-export const patroniFinding: Finding = {
+export const patroniDiscovery: Discovery = {
   runs: ({ program, path }) => program === 'patroni' || path === 'patroni.__main__',
   words: ['patroni', 'spilo'],
   shows: ({ argv, env }) =>
     (env.SCOPE !== undefined && argv.includes('/launch.sh')) ||
     env.PATRONI_NAME !== undefined ||
-    (env.PATRONI_SCOPE !== undefined && argv.some((word) => word.toLowerCase().includes('patroni'))),
+    (env.PATRONI_SCOPE !== undefined && argv.some((arg) => arg.toLowerCase().includes('patroni'))),
   ports: [8008, 5432],
 
   readsEnvironment: true,
@@ -43,7 +43,7 @@ export const patroniFinding: Finding = {
   certificates({ env, file }) {
     const at = (section: string, name: string) =>
       env[`PATRONI_${section}_${name}`.toUpperCase()] ?? textAt(file, section, name);
-    const isAsked = !['none', null].includes(at('restapi', 'verify_client'));
+    const requiresClientCert = !['none', null].includes(at('restapi', 'verify_client'));
     // Like Patroni's own client, use the `ctl` certificate if set, or else the server's (patroni/request.py).
     const section = at('ctl', 'certfile') === null ? 'restapi' : 'ctl';
     const superuser = (name: string) =>
@@ -52,7 +52,7 @@ export const patroniFinding: Finding = {
       textAt(file, 'postgresql', 'parameters', name) ??
       textAt(file, 'bootstrap', 'dcs', 'postgresql', 'parameters', name);
     return {
-      own: isAsked ? { cert: at(section, 'certfile'), key: at(section, 'keyfile') } : null,
+      own: requiresClientCert ? { cert: at(section, 'certfile'), key: at(section, 'keyfile') } : null,
       postgres:
         superuser('sslcert') !== null
           ? { cert: superuser('sslcert'), key: superuser('sslkey') }
@@ -68,9 +68,9 @@ export const patroniFinding: Finding = {
     const username =
       env.PATRONI_RESTAPI_USERNAME ?? textAt(file, 'restapi', 'authentication', 'username') ?? env.RESTAPI_USERNAME;
     return {
-      port: portOf(env.PATRONI_RESTAPI_LISTEN ?? textAt(file, 'restapi', 'listen')) ?? wholeNumber(env.APIPORT),
+      port: portOf(env.PATRONI_RESTAPI_LISTEN ?? textAt(file, 'restapi', 'listen')) ?? parsePlainPort(env.APIPORT),
       tls: Boolean(env.PATRONI_RESTAPI_CERTFILE ?? textAt(file, 'restapi', 'certfile')),
-      credentials: password === undefined || username === undefined ? nobody : { username, password },
+      credentials: password === undefined || username === undefined ? noCredentials : { username, password },
     };
   },
   async members(access) {
@@ -98,7 +98,7 @@ export const patroniFinding: Finding = {
 
 function postgresPort({ env, file }: MemberConfig): number {
   const listen = env.PATRONI_POSTGRESQL_LISTEN ?? textAt(file, 'postgresql', 'listen');
-  return portOf(listen) ?? wholeNumber(env.PGPORT) ?? 5432;
+  return portOf(listen) ?? parsePlainPort(env.PGPORT) ?? 5432;
 }
 
 function superuser({ env, file }: MemberConfig) {

@@ -1,14 +1,19 @@
-import type { BeatAnswer, BeatLine, OpenBeatLine, OpenProof } from '../kit/heartbeat.ts';
+import type {
+  HeartbeatConnection,
+  HeartbeatOutcome,
+  OpenHeartbeatConnection,
+  OpenWriteTest,
+} from '../kit/heartbeat.ts';
 import type { PostgresClient } from './ask/postgres-client.ts';
-import { dropLegacyTable, openClient } from './drills/ledger.ts';
+import { dropLegacyTable, openMemberPostgresClient } from './drills/ledger.ts';
 import { isWritable, type Marker, markersOn, type WriteResult } from './markers.ts';
 
 /** A marker is overwritten in place, so every value must have the same length. */
 const valueDigits = 16;
 
 /** Keeps one marker per process, `NAME:VALUE`. Each write returns the previous value, which reveals a lost write. */
-export const openPostgresLine: OpenBeatLine = (way, name) => {
-  const client = openClient(way);
+export const openPostgresHeartbeat: OpenHeartbeatConnection = (access, name) => {
+  const client = openMemberPostgresClient(access);
   const markers = markersOn(client);
   const prefix = `${encodeURIComponent(name)}:`;
 
@@ -25,7 +30,7 @@ export const openPostgresLine: OpenBeatLine = (way, name) => {
 
   return {
     check: () => isWritable(client),
-    async write(value): Promise<BeatAnswer> {
+    async write(value): Promise<HeartbeatOutcome> {
       const text = `${prefix}${String(value).padStart(valueDigits, '0')}`;
       const replaced = await markers.replace('heartbeat', prefix, text);
       const result = replaced.previous === null ? await create(text) : replaced;
@@ -35,13 +40,13 @@ export const openPostgresLine: OpenBeatLine = (way, name) => {
         before: result.previous == null ? null : Number(result.previous.slice(prefix.length)),
       };
     },
-    async sweep(isLeft) {
+    async sweep(isAbandoned) {
       for (const marker of await markers.list('heartbeat', '')) {
         const [owner = '', value] = marker.text.split(':');
         const isOwn = marker.text.startsWith(prefix);
-        if (!isOwn && (await isLeft(decodeURIComponent(owner), Number(value)))) await markers.delete([marker]);
+        if (!isOwn && (await isAbandoned(decodeURIComponent(owner), Number(value)))) await markers.delete([marker]);
       }
-      await sweepLegacyTable(client, isLeft);
+      await sweepLegacyTable(client, isAbandoned);
     },
     remove: async () => markers.delete(await markers.list('heartbeat', prefix)),
     isDead: () => client.isDead?.() ?? false,
@@ -57,15 +62,18 @@ async function makeReadable(client: PostgresClient, markers: readonly Marker[]):
 }
 
 /** Drops the table that a killed 0.1.0 process left behind. Rows are never deleted, because deletes would be published. */
-async function sweepLegacyTable(client: PostgresClient, isLeft: Parameters<BeatLine['sweep']>[0]): Promise<void> {
+async function sweepLegacyTable(
+  client: PostgresClient,
+  isAbandoned: Parameters<HeartbeatConnection['sweep']>[0],
+): Promise<void> {
   await dropLegacyTable(client, 'heartbeat', async () => {
     const rows = await client.query<{ id: string; beat: string }>('select id, beat from paws_top.heartbeat');
-    return (await Promise.all(rows.map(({ id, beat }) => isLeft(id, Number(beat))))).every(Boolean);
+    return (await Promise.all(rows.map(({ id, beat }) => isAbandoned(id, Number(beat))))).every(Boolean);
   });
 }
 
-export const openPostgresProof: OpenProof = (way) => {
-  const client = openClient(way);
+export const openPostgresProof: OpenWriteTest = (access) => {
+  const client = openMemberPostgresClient(access);
   return {
     ready: async () => {
       await client.ready();

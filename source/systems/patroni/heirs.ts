@@ -1,11 +1,13 @@
 import { bytes, list } from '../../base/format.ts';
+import { parseSyncNames, patroniTolerance } from '../../base/tolerance.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
-import { claimsPrimary, type PatroniNode } from './leader.ts';
+import { type PatroniNode, reportsPrimary } from './leader.ts';
+import { isStreaming, isSyncRole } from './rows.ts';
 
-type Rules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
+type FailoverRules = { readonly syncMode: PatroniReport['syncMode']; readonly maximumLagBytes: number };
 
 /** Whether the member is tagged nofailover. Patroni treats failover_priority 0 the same way (patroni/tags.py). */
-export const isTagged = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
+export const isNoFailover = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
   tags.nofailover === true || Number(tags.failover_priority ?? 1) <= 0;
 
 /**
@@ -13,46 +15,81 @@ export const isTagged = ({ tags }: Pick<PatroniRow, 'tags'>): boolean =>
  * later (patroni/ha.py, is_lagging). Uses the reported lag if that is lower or the leader is gone, because two members
  * are never sampled at the same moment.
  */
-function lackOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader: PatroniNode | null): number {
+function failoverLagOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader: PatroniNode | null): number {
   const newest = leader?.claim?.receivedLsn ?? null;
   const own = Math.max(claim?.receivedLsn ?? 0, claim?.replayedLsn ?? 0);
   return Math.min(lagBytes ?? 0, newest === null || own === 0 ? Number.POSITIVE_INFINITY : newest - own);
 }
 
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
-export const mayLead = (node: PatroniNode, row: PatroniRow, leader: PatroniNode, maximumLagBytes: number): boolean =>
-  !isTagged(row) && lackOf(node, row, leader) <= maximumLagBytes;
+export const isFailoverCandidate = (
+  node: PatroniNode,
+  row: PatroniRow,
+  leader: PatroniNode,
+  maximumLagBytes: number,
+): boolean => !isNoFailover(row) && failoverLagOf(node, row, leader) <= maximumLagBytes;
 
 /**
  * Explains why no responsive replica can replace a lost leader, and what to do, as a sentence fragment; null if one
  * can. In synchronous mode only the last leader or its sync standby is eligible (patroni/ha.py, is_healthiest_node).
  */
-export function withoutHeir(
+export function noCandidateReason(
   nodes: readonly PatroniNode[],
   members: readonly PatroniRow[],
-  { syncMode, maximumLagBytes }: Rules,
+  { syncMode, maximumLagBytes }: FailoverRules,
 ): string | null {
-  const left = nodes.flatMap((node, index) => {
+  const replicas = nodes.flatMap((node, index) => {
     const row = members[index];
-    return node.presence === 'current' && !claimsPrimary(node.claim) && row !== undefined ? [{ node, row }] : [];
+    return node.presence === 'current' && !reportsPrimary(node.claim) && row !== undefined ? [{ node, row }] : [];
   });
-  if (left.length === 0) return null;
-  const why = left.map(({ node, row }) => {
-    if (isTagged(row)) return `${node.name} is tagged nofailover`;
-    const lack = lackOf(node, row, null);
-    return lack > maximumLagBytes ? `${node.name} lacks ${bytes(lack)}` : null;
+  if (replicas.length === 0) return null;
+  const obstacles = replicas.map(({ node, row }) => {
+    if (isNoFailover(row)) return `${node.name} is tagged nofailover`;
+    const lag = failoverLagOf(node, row, null);
+    return lag > maximumLagBytes ? `${node.name} lacks ${bytes(lag)}` : null;
   });
-  if (left.every(({ row }) => isTagged(row))) {
-    const names = list(left.map(({ node }) => node.name));
+  if (replicas.every(({ row }) => isNoFailover(row))) {
+    const names = list(replicas.map(({ node }) => node.name));
     return `nobody may take over: ${names} tagged nofailover; take the tag out of its configuration: patronictl reload CLUSTER`;
   }
-  const cure = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
-  const told = why.filter((text) => text !== null);
-  if (told.length === left.length) {
-    return `nobody may take over: ${list(told)} (maximum_lag_on_failover is ${bytes(maximumLagBytes)}); ${cure}`;
+  const remedy = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
+  const reasons = obstacles.filter((text) => text !== null);
+  if (reasons.length === replicas.length) {
+    return `nobody may take over: ${list(reasons)} (maximum_lag_on_failover is ${bytes(maximumLagBytes)}); ${remedy}`;
   }
-  const confirmed = left.some(({ node }) => node.claim?.syncStandby === true);
-  if (syncMode !== 'on' || confirmed || left.length === nodes.length) return null;
-  const names = list(left.map(({ node }) => node.name));
-  return `only the last leader or its sync standby may take over, not ${names}; ${cure}`;
+  const hasSyncStandby = replicas.some(({ node }) => node.claim?.syncStandby === true);
+  if (syncMode !== 'on' || hasSyncStandby || replicas.length === nodes.length) return null;
+  const names = list(replicas.map(({ node }) => node.name));
+  return `only the last leader or its sync standby may take over, not ${names}; ${remedy}`;
+}
+
+/** Returns how many members the cluster can lose and still have a writable primary. */
+export function failureTolerance(
+  nodes: readonly PatroniNode[],
+  leader: PatroniNode,
+  members: readonly PatroniRow[],
+  rules: {
+    readonly syncMode: PatroniReport['syncMode'];
+    readonly maximumLagBytes: number;
+    readonly strict: boolean;
+  },
+): number {
+  const candidates = members.filter((entry, index) => {
+    const node = nodes[index];
+    if (node === undefined || node === leader || node.presence !== 'current' || !isStreaming(node, leader))
+      return false;
+    return isFailoverCandidate(node, entry, leader, rules.maximumLagBytes);
+  });
+  const confirming = candidates.filter((entry) => isSyncRole(entry.role));
+  const setting = parseSyncNames(leader.postgres.value?.synchronousStandbyNames ?? '');
+  const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
+  const quorum =
+    setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };
+  return patroniTolerance({
+    mode: rules.syncMode,
+    candidates: candidates.length,
+    confirming: confirming.length,
+    quorum,
+    strict: rules.strict,
+  });
 }

@@ -1,24 +1,25 @@
-import { bytes, elapsed, list, plain, plural } from '../../base/format.ts';
-import type { Caller, Holder, PostgresClaim } from '../../base/usage.ts';
+import { bytes, elapsed, list, plural, sanitizeLine } from '../../base/format.ts';
+import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../base/usage.ts';
 
-type Held = NonNullable<PostgresClaim['held']>;
-export type HeldUp = { readonly text: string; readonly mend?: string };
+type ReportedBlockers = NonNullable<PostgresProbeResult['held']>;
+export type ClientProblem = { readonly text: string; readonly mend?: string };
 
 /**
  * Lists the problems that block, or will block, clients of a writable database. Each text follows the member's name in
  * a sentence. `others` names the slots that belong to no member (a missing member is reported separately). `containers`
  * maps addresses to container names.
  */
-export function heldUp(
-  { held, connections, maxConnections, slots = [], partlyRestored }: PostgresClaim,
-  others: readonly string[],
+export function findPostgresClientProblems(
+  { held, connections, maxConnections, slots = [], partlyRestored }: PostgresProbeResult,
+  nonMemberSlots: readonly string[],
   containers: Readonly<Record<string, string>> = {},
-): readonly HeldUp[] {
+): readonly ClientProblem[] {
   const { locks, full, crowded, old } = held ?? {};
-  const nameOf = ({ application, address = '' }: Caller): string =>
-    plain(containers[address] ?? (application || address));
-  const who = (by: Holder): string => (nameOf(by) === '' ? `pid ${by.pid}` : `${nameOf(by)} (pid ${by.pid})`);
-  const most = (crowded?.by ?? [])
+  const nameOf = ({ application, address = '' }: PostgresCaller): string =>
+    sanitizeLine(containers[address] ?? (application || address));
+  const describeHolder = (by: BlockingSession): string =>
+    nameOf(by) === '' ? `pid ${by.pid}` : `${nameOf(by)} (pid ${by.pid})`;
+  const topClients = (crowded?.by ?? [])
     .filter((one, index) => index === 0 || one.connections >= connections / 10)
     .map((one) => `${nameOf(one) || 'a client in its container'} has ${one.connections}`);
   const used = full
@@ -29,15 +30,15 @@ export function heldUp(
       ? []
       : [
           {
-            text: `has incomplete data in ${list(partlyRestored.map(plain))}: an in-place restore has not completed`,
+            text: `has incomplete data in ${list(partlyRestored.map(sanitizeLine))}: an in-place restore has not completed`,
             mend: 'Unless the restore is still running, run it again: paws-top restore FILE',
           },
         ]),
-    ...(locks === undefined ? [] : [{ text: lockedText(locks, who), mend: ending(locks.by) }]),
+    ...(locks === undefined ? [] : [{ text: lockedText(locks, describeHolder), mend: terminateAdvice(locks.by) }]),
     ...(full || crowded
       ? [
           {
-            text: most.length === 0 ? used : `${used}; ${list(most)}`,
+            text: topClients.length === 0 ? used : `${used}; ${list(topClients)}`,
             mend: 'End sessions that are idle, or raise max_connections (patronictl edit-config --pg max_connections=…) and restart',
           },
         ]
@@ -46,31 +47,39 @@ export function heldUp(
       ? []
       : [
           {
-            text: `cannot vacuum what has changed for ${elapsed(old.ms)}: so old is a transaction of ${who(old)}`,
-            mend: ending(old),
+            text: `cannot vacuum what has changed for ${elapsed(old.ms)}: so old is a transaction of ${describeHolder(old)}`,
+            mend: terminateAdvice(old),
           },
         ]),
-    ...slots.filter(({ name }) => others.includes(name)).map((slot) => ({ text: slotText(slot) })),
+    ...slots.filter(({ name }) => nonMemberSlots.includes(name)).map((slot) => ({ text: slotText(slot) })),
   ];
 }
 
-function slotText({ name, bytes: kept, limitBytes }: NonNullable<PostgresClaim['slots']>[number]): string {
-  if (kept === null) return `has dropped WAL that the slot ${plain(name)} needs: whoever reads from it begins anew`;
-  const then = limitBytes === null ? 'until its disk is full' : `and drops it from ${bytes(limitBytes)} on`;
-  return `keeps ${bytes(kept)} of WAL for the slot ${plain(name)}, which nobody reads, ${then}`;
+function slotText({ name, bytes: kept, limitBytes }: NonNullable<PostgresProbeResult['slots']>[number]): string {
+  if (kept === null)
+    return `has dropped WAL that the slot ${sanitizeLine(name)} needs: whoever reads from it begins anew`;
+  const limitNote = limitBytes === null ? 'until its disk is full' : `and drops it from ${bytes(limitBytes)} on`;
+  return `keeps ${bytes(kept)} of WAL for the slot ${sanitizeLine(name)}, which nobody reads, ${limitNote}`;
 }
 
-function lockedText({ sessions, ms, by }: NonNullable<Held['locks']>, who: (by: Holder) => string): string {
+function lockedText(
+  { sessions, ms, by }: NonNullable<ReportedBlockers['locks']>,
+  describeHolder: (by: BlockingSession) => string,
+): string {
   const waits = `has ${plural(sessions, 'session')} waiting for a lock, the first for ${elapsed(ms)}`;
   if (by === null) return waits;
-  return `${waits}; in the way is ${who(by)}, ${doing(by.state)} for ${elapsed(by.ms)}`;
+  return `${waits}; in the way is ${describeHolder(by)}, ${describeState(by.state)} for ${elapsed(by.ms)}`;
 }
 
-const ending = (by: Holder | null): string =>
+const terminateAdvice = (by: BlockingSession | null): string =>
   by === null
     ? 'See who waits for whom: select pid, pg_blocking_pids(pid), query from pg_stat_activity'
     : `Have its client end the transaction, or end the session: select pg_terminate_backend(${by.pid})`;
 
 /** Rewords a pg_stat_activity state for use in a sentence. */
-const doing = (state: string): string =>
-  state === 'active' ? 'busy' : state.startsWith('idle in transaction') ? 'idle in its transaction' : plain(state);
+const describeState = (state: string): string =>
+  state === 'active'
+    ? 'busy'
+    : state.startsWith('idle in transaction')
+      ? 'idle in its transaction'
+      : sanitizeLine(state);

@@ -1,28 +1,28 @@
-import { elapsed, list, plain, plural } from '../../base/format.ts';
-import { memberAt, mostNamed } from '../../base/members.ts';
-import { isOut, type Presence, type Present, presenceOf, seeAll } from '../../base/presence.ts';
+import { elapsed, list, plural, sanitizeLine } from '../../base/format.ts';
+import { memberAt, mostFrequent } from '../../base/members.ts';
+import { isKnownDown, type MemberWithPresence, type Presence, presenceOf, withPresence } from '../../base/presence.ts';
 import { parseSyncNames } from '../../base/tolerance.ts';
-import type { PatroniClaim, PatroniCluster, PostgresClaim } from '../../base/usage.ts';
+import type { PatroniCluster, PatroniProbeResult, PostgresProbeResult } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
-type Row = NonNullable<Snapshot['patroni']>[number];
+type PatroniMemberRow = NonNullable<Snapshot['patroni']>[number];
 
 /** A Patroni member and its Postgres, in the form that the health rules use. */
-export type PatroniNode = Present<Row> & {
-  readonly database: { readonly presence: Presence; readonly claim: PostgresClaim | null };
+export type PatroniNode = MemberWithPresence<PatroniMemberRow> & {
+  readonly database: { readonly presence: Presence; readonly claim: PostgresProbeResult | null };
 };
 export type ClusterRow = PatroniCluster['members'][number];
 
 /** Joins the members with their containers. */
-export function seePatroni(snapshot: Snapshot): readonly PatroniNode[] {
-  return seeAll(snapshot.patroni ?? [], snapshot).map((node) => {
+export function patroniNodesOf(snapshot: Snapshot): readonly PatroniNode[] {
+  return withPresence(snapshot.patroni ?? [], snapshot).map((node) => {
     const presence = presenceOf(node.postgres, node.behind);
     return { ...node, database: { presence, claim: presence === 'current' ? node.postgres.value : null } };
   });
 }
 
 /** Finds the member that Patroni calls `name`: by its self-reported name, or else by member name or address. */
-export function nodeCalled(
+export function findPatroniNode(
   nodes: readonly PatroniNode[],
   name: string | null,
   host: string | null = null,
@@ -32,13 +32,13 @@ export function nodeCalled(
 }
 
 /** Whether a member reports the primary role, called `primary` since Patroni 4 and `master` before. */
-export const claimsPrimary = (claim: PatroniClaim | null): boolean =>
+export const reportsPrimary = (claim: PatroniProbeResult | null): boolean =>
   claim?.role === 'primary' || claim?.role === 'master';
 
-const leads = (role: string): boolean => role === 'leader' || role === 'standby_leader';
+const isLeaderRole = (role: string): boolean => role === 'leader' || role === 'standby_leader';
 
 /** The state of the leader key. `told` is true if the responsive members know its holder, or know that it has none. */
-export type Lock = {
+export type LeaderLock = {
   readonly told: boolean;
   /** `node` is null if the holder is not one of the monitored members. */
   readonly holder: { readonly name: string; readonly node: PatroniNode | null } | null;
@@ -48,24 +48,25 @@ export type Lock = {
  * Determines the holder of the leader key by majority of the responsive members, because an isolated member's cached
  * view may be wrong. A tie goes to the member that reports itself as primary on the highest timeline.
  */
-export function leaderOf(nodes: readonly PatroniNode[]): Lock {
+export function leaderLockOf(nodes: readonly PatroniNode[]): LeaderLock {
   const votesOf = (some: readonly PatroniNode[]) =>
     some.map((node) => voteOf(node, nodes)).filter((vote) => vote !== undefined);
-  const voices = votesOf(voicesOf(nodes)).length > 0 ? voicesOf(nodes) : nodes.filter((node) => node.claim !== null);
-  const votes = votesOf(voices);
+  const reporters =
+    votesOf(reportingNodesOf(nodes)).length > 0 ? reportingNodesOf(nodes) : nodes.filter((node) => node.claim !== null);
+  const votes = votesOf(reporters);
   const unlocked = votes.filter((vote) => vote === null).length;
-  const named = mostNamed(votes);
+  const named = mostFrequent(votes);
   if (named === null || unlocked > votes.length / 2) {
-    const holder = failsafePrimary(voices);
+    const holder = failsafePrimary(reporters);
     return { told: holder !== null || unlocked > 0 || nodes.every(isNoPrimary), holder };
   }
   const tied = [...new Set(votes)].filter((vote) => votes.filter((other) => other === vote).length === named.votes);
-  const best = tied.length > 1 ? (firstPrimary(voices, tied) ?? named.value) : named.value;
+  const best = tied.length > 1 ? (firstPrimary(reporters, tied) ?? named.value) : named.value;
   return { told: true, holder: { name: best, node: nodes.find((node) => node.name === best) ?? null } };
 }
 
 /** Returns the members whose reports count: those that answer now or, if none does, those that answered recently. */
-export function voicesOf(nodes: readonly PatroniNode[]): readonly PatroniNode[] {
+export function reportingNodesOf(nodes: readonly PatroniNode[]): readonly PatroniNode[] {
   const current = nodes.filter((node) => node.presence === 'current');
   return current.length > 0 ? current : nodes.filter((node) => node.claim !== null);
 }
@@ -75,24 +76,25 @@ function voteOf(node: PatroniNode, nodes: readonly PatroniNode[]): string | null
   const { claim } = node;
   if (claim === null) return undefined;
   if (claim.clusterUnlocked) return null;
-  if (claim.cluster === null) return claimsPrimary(claim) || claim.role === 'standby_leader' ? node.name : undefined;
-  const row = claim.cluster.members.find((member) => leads(member.role));
-  return row === undefined ? null : (nodeCalled(nodes, row.name, row.host)?.name ?? row.name);
+  if (claim.cluster === null) return reportsPrimary(claim) || claim.role === 'standby_leader' ? node.name : undefined;
+  const row = claim.cluster.members.find((member) => isLeaderRole(member.role));
+  return row === undefined ? null : (findPatroniNode(nodes, row.name, row.host)?.name ?? row.name);
 }
 
 /** Whether the member is down or reports a non-primary role. If all do, writes fail regardless of the leader key. */
 const isNoPrimary = (node: PatroniNode): boolean =>
-  isOut(node) ||
-  (node.presence === 'current' && !claimsPrimary(node.claim) && node.database.claim?.inRecovery !== false);
+  isKnownDown(node) ||
+  (node.presence === 'current' && !reportsPrimary(node.claim) && node.database.claim?.inRecovery !== false);
 
 /** In failsafe mode the primary keeps its role while the DCS is unreachable (Patroni docs, dcs_failsafe_mode.rst). */
-function failsafePrimary(voices: readonly PatroniNode[]) {
-  const node = voices.find((voice) => voice.claim?.failsafe === true && claimsPrimary(voice.claim)) ?? null;
+function failsafePrimary(reporters: readonly PatroniNode[]) {
+  const node =
+    reporters.find((reporter) => reporter.claim?.failsafe === true && reportsPrimary(reporter.claim)) ?? null;
   return node === null ? null : { name: node.name, node };
 }
 
-function firstPrimary(voices: readonly PatroniNode[], tied: readonly (string | null)[]): string | null {
-  const primaries = voices.filter((voice) => tied.includes(voice.name) && claimsPrimary(voice.claim));
+function firstPrimary(reporters: readonly PatroniNode[], tied: readonly (string | null)[]): string | null {
+  const primaries = reporters.filter((reporter) => tied.includes(reporter.name) && reportsPrimary(reporter.claim));
   return primaries.toSorted((a, b) => (b.claim?.timeline ?? 0) - (a.claim?.timeline ?? 0))[0]?.name ?? null;
 }
 
@@ -101,14 +103,16 @@ export function clusterRows(
   nodes: readonly PatroniNode[],
   leader: PatroniNode | null,
 ): ReadonlyMap<string, ClusterRow> {
-  const voices = voicesOf(nodes);
-  const own = leader !== null && voices.includes(leader) ? leader.claim?.cluster : null;
-  const view = own ?? voices.find((voice) => voice.claim?.cluster)?.claim?.cluster;
-  return new Map((view?.members ?? []).map((row) => [nodeCalled(nodes, row.name, row.host)?.name ?? row.name, row]));
+  const reporters = reportingNodesOf(nodes);
+  const own = leader !== null && reporters.includes(leader) ? leader.claim?.cluster : null;
+  const view = own ?? reporters.find((reporter) => reporter.claim?.cluster)?.claim?.cluster;
+  return new Map(
+    (view?.members ?? []).map((row) => [findPatroniNode(nodes, row.name, row.host)?.name ?? row.name, row]),
+  );
 }
 
 /** Whether a leader accepts writes (`value` is null if unknown). `text` is the reason, worded to follow its name. */
-export type Writable = {
+export type Writability = {
   readonly value: boolean | null;
   readonly level: 'down' | 'degraded' | null;
   readonly text: string | null;
@@ -116,38 +120,44 @@ export type Writable = {
   readonly mend?: string;
 };
 
-const writable: Writable = { value: true, level: null, text: null };
-const not = (text: string | null): Writable => ({ value: false, level: 'down', text });
-const unsure = (text: string | null): Writable => ({ value: null, level: text === null ? null : 'degraded', text });
+const writable: Writability = { value: true, level: null, text: null };
+const unwritable = (text: string | null): Writability => ({ value: false, level: 'down', text });
+const unknownWritability = (text: string | null): Writability => ({
+  value: null,
+  level: text === null ? null : 'degraded',
+  text,
+});
 
 /** A commit can wait this long for a standby that is catching up. A longer wait means that writes are blocked. */
-const hangsMs = 10_000;
+const commitHangMs = 10_000;
 
 /** Patroni replaces a lost sync standby in its next cycle; `loop_wait` defaults to 10 s. */
-const replacedWithin = 10_000;
+const standbyReplacementMs = 10_000;
 
 /** The leader accepts writes if it is running, not in recovery, not read-only, and not waiting for a missing standby. */
-export function writability(leader: PatroniNode, nodes: readonly PatroniNode[]): Writable {
-  if (leader.presence === 'gone') return not(null);
+export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNode[]): Writability {
+  if (leader.presence === 'gone') return unwritable(null);
   const claim = leader.database.claim;
   if (claim !== null) {
     if (claim.inRecovery)
       return leader.claim?.role === 'standby_leader'
         ? { ...writable, value: false }
-        : not('holds the leader key, but its Postgres is still in recovery');
-    if (claim.readOnly) return not('is read-only (default_transaction_read_only)');
-    return waiting(leader.name, claim, nodes);
+        : unwritable('holds the leader key, but its Postgres is still in recovery');
+    if (claim.readOnly) return unwritable('is read-only (default_transaction_read_only)');
+    return assessSyncWaits(leader.name, claim, nodes);
   }
   const state = leader.claim?.state;
   if (leader.presence === 'current' && state !== undefined && state !== 'running') {
-    return not(`holds the leader key, but its Postgres is ${state}`);
+    return unwritable(`holds the leader key, but its Postgres is ${state}`);
   }
   if (leader.database.presence === 'refusing') {
-    return not(leader.presence === 'current' ? 'holds the leader key, but its Postgres refuses connections' : null);
+    return unwritable(
+      leader.presence === 'current' ? 'holds the leader key, but its Postgres refuses connections' : null,
+    );
   }
-  if (leader.database.presence === 'pending' || leader.database.presence === 'late') return unsure(null);
-  return unsure(
-    isOut(leader) || leader.presence !== 'current'
+  if (leader.database.presence === 'pending' || leader.database.presence === 'late') return unknownWritability(null);
+  return unknownWritability(
+    isKnownDown(leader) || leader.presence !== 'current'
       ? null
       : `holds the leader key, but its Postgres cannot be asked: ${leader.postgres.problem?.message ?? 'no answer'}`,
   );
@@ -158,34 +168,39 @@ export function writability(leader: PatroniNode, nodes: readonly PatroniNode[]):
  * `synchronous_commit` is off or local. Without strict mode, Patroni clears the setting when no standby is left
  * (replication_modes.rst).
  */
-function waiting(name: string, claim: PostgresClaim, nodes: readonly PatroniNode[]): Writable {
+function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readonly PatroniNode[]): Writability {
   const wanted = parseSyncNames(claim.synchronousStandbyNames);
   const confirming = claim.replication.filter(
     (stream) =>
       stream.state === 'streaming' &&
       (stream.syncState === 'sync' || stream.syncState === 'quorum') &&
       // A frozen standby stays listed for another minute (wal_sender_timeout) but confirms nothing, so commits wait.
-      (claim.waitingForSync === 0 || nodeCalled(nodes, stream.name, stream.address)?.presence !== 'gone'),
+      (claim.waitingForSync === 0 || findPatroniNode(nodes, stream.name, stream.address)?.presence !== 'gone'),
   );
-  const waits = claim.waitingForSync;
+  const waitingCommits = claim.waitingForSync;
   const heldMs = claim.held?.syncMs ?? 0;
-  if (waits > 0 && heldMs > 0 && confirming.length >= wanted.needed) {
+  if (waitingCommits > 0 && heldMs > 0 && confirming.length >= wanted.needed) {
     const standbys = list(
-      confirming.map((stream) => nodeCalled(nodes, stream.name, stream.address)?.name ?? stream.name),
+      confirming.map((stream) => findPatroniNode(nodes, stream.name, stream.address)?.name ?? stream.name),
     );
-    const text = `has ${plural(waits, 'commit')} waiting for ${plain(standbys)}, which confirms nothing, the first for ${elapsed(heldMs)}`;
-    const mend = `Restart ${plain(standbys)}: Patroni then names another sync standby`;
-    return heldMs < hangsMs ? { ...writable, level: 'degraded', text, mend } : { ...not(text), mend };
+    const text = `has ${plural(waitingCommits, 'commit')} waiting for ${sanitizeLine(standbys)}, which confirms nothing, the first for ${elapsed(heldMs)}`;
+    const mend = `Restart ${sanitizeLine(standbys)}: Patroni then names another sync standby`;
+    return heldMs < commitHangMs ? { ...writable, level: 'degraded', text, mend } : { ...unwritable(text), mend };
   }
   if (wanted.mode === 'off' || confirming.length >= wanted.needed) return writable;
-  if (waits === 0 && ['off', 'local'].includes(claim.synchronousCommit)) return writable;
-  if (waits === 0) return unsure('has no sync standby to confirm: its next commit waits for one');
-  const commits = `has ${plural(waits, 'commit')} waiting for a sync standby that is not there`;
-  const lately = nodes.some(
+  if (waitingCommits === 0 && ['off', 'local'].includes(claim.synchronousCommit)) return writable;
+  if (waitingCommits === 0) return unknownWritability('has no sync standby to confirm: its next commit waits for one');
+  const commits = `has ${plural(waitingCommits, 'commit')} waiting for a sync standby that is not there`;
+  const isRecentlyLost = nodes.some(
     (node) =>
-      node.name !== name && node.presence !== 'current' && node.silentMs !== null && node.silentMs < replacedWithin,
+      node.name !== name &&
+      node.presence !== 'current' &&
+      node.silentMs !== null &&
+      node.silentMs < standbyReplacementMs,
   );
   const mend =
     'Start a replica, or let the leader write alone: patronictl edit-config --set synchronous_mode_strict=false';
-  return lately ? unsure(`${commits}; Patroni replaces it in its next loop`) : { ...not(commits), mend };
+  return isRecentlyLost
+    ? unknownWritability(`${commits}; Patroni replaces it in its next loop`)
+    : { ...unwritable(commits), mend };
 }

@@ -1,48 +1,53 @@
 import { duration, list } from '../../base/format.ts';
 import type { PatroniRow } from '../../stack/report.ts';
-import { takenDeadlineMs } from '../kit/actions/hand-over.ts';
-import { type Away, goesOn, type Leadership, untilBack } from '../kit/actions/operations.ts';
-import type { Seen } from '../kit/types.ts';
-import { patroniLiteral } from './actions/rest.ts';
+import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
+import {
+  describeDowntimeEnd,
+  describeToleratedLoss,
+  type Leadership,
+  type MemberOutage,
+} from '../kit/actions/operations.ts';
+import type { StackState } from '../kit/types.ts';
+import { formatPatroniRequest } from './actions/rest.ts';
 import { patroniSettings } from './drills/settings.ts';
-import { isTagged } from './heirs.ts';
-import { isSync } from './rows.ts';
+import { isNoFailover } from './heirs.ts';
+import { isSyncRole } from './rows.ts';
 
 /** Returns the streaming replicas that may be promoted, except those named in `without`. */
-const able = ({ report: { patroni } }: Seen, without: readonly string[]): readonly PatroniRow[] =>
+const eligibleReplicas = ({ report: { patroni } }: StackState, excluded: readonly string[]): readonly PatroniRow[] =>
   (patroni?.members ?? []).filter(
     (row) =>
       row.reading === 'ok' &&
       row.state === 'streaming' &&
-      !isTagged(row) &&
+      !isNoFailover(row) &&
       row.name !== patroni?.leader &&
-      !without.includes(row.name),
+      !excluded.includes(row.name),
   );
 
 export const patroniLeadership: Leadership = {
   leader: ({ patroni }) => patroni?.leader ?? null,
   /** The failover candidates are the sync standbys or, with asynchronous replication, all eligible replicas. */
-  heirs(seen, without) {
-    const rows = able(seen, without);
-    const heirs = seen.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSync(role));
-    return heirs.map(({ name }) => name);
+  heirs(seen, excluded) {
+    const rows = eligibleReplicas(seen, excluded);
+    const candidates = seen.report.patroni?.syncMode === 'off' ? rows : rows.filter(({ role }) => isSyncRole(role));
+    return candidates.map(({ name }) => name);
   },
   /** If the sync standby is briefly down, Patroni picks another streaming replica and keeps it. */
-  nextHeir: (seen, without) => able(seen, without).find(({ role }) => role === 'replica')?.name,
-  confirms: (name, { patroni }) => isSync(patroni?.members.find((row) => row.name === name)?.role),
+  nextHeir: (seen, excluded) => eligibleReplicas(seen, excluded).find(({ role }) => role === 'replica')?.name,
+  confirms: (name, { patroni }) => isSyncRole(patroni?.members.find((row) => row.name === name)?.role),
   stops(leader, { away, heir }, seen) {
-    if (!heir) return `${leader} leads and nobody can take over: writes stop ${untilBack(away)}.`;
+    if (!heir) return `${leader} leads and nobody can take over: writes stop ${describeDowntimeEnd(away)}.`;
     if (away.orderly) return `${leader} leads: writes stop for about 3 s; for about 1.5 s when it switches over first.`;
     const { ttlMs, loopWaitMs } = patroniSettings(seen);
     return `${leader} leads: writes stop until its lease ends, up to ${duration(ttlMs + loopWaitMs)}; for about 1.5 s when it switches over first.`;
   },
   handsOver: 'leads and switches over first: writes stop for about 1.5 s, none is lost.',
-  literal: (move) => [patroniLiteral('POST', '/switchover', move)],
+  literal: (move) => [formatPatroniRequest('POST', '/switchover', move)],
   async move({ means, say, signal }, { leader, candidate }) {
-    const { insistOnSwitchover } = await import('./actions/switchover.ts');
-    await insistOnSwitchover({ access: await means.access(), leader, candidate }, say);
+    const { switchOverWithRetry } = await import('./actions/switchover.ts');
+    await switchOverWithRetry({ access: await means.access(), leader, candidate }, say);
     await means.until(({ report: { patroni } }) => patroni?.leader !== leader && patroni?.writable === true, {
-      deadlineMs: takenDeadlineMs,
+      deadlineMs: takeoverTimeoutMs,
       what: `${candidate} leads instead of ${leader}`,
       signal,
     });
@@ -50,27 +55,30 @@ export const patroniLeadership: Leadership = {
 };
 
 /** Describes the impact on clients while these replicas are down. */
-export function spares(names: readonly string[], away: Away, seen: Seen): string {
+export function describeReplicaImpact(names: readonly string[], away: MemberOutage, seen: StackState): string {
   const { report } = seen;
   if (!names.some((name) => patroniLeadership.confirms?.(name, report))) {
-    return goesOn(names, 'a replica, writes go on', away);
+    return describeToleratedLoss(names, 'a replica, writes go on', away);
   }
   const { ttlMs, loopWaitMs } = patroniSettings(seen);
-  const waits = away.orderly ? loopWaitMs : ttlMs + loopWaitMs;
-  return `${list(names)}: commits wait until Patroni names another sync standby, up to ${duration(waits)}; no write is lost.`;
+  const waitMs = away.orderly ? loopWaitMs : ttlMs + loopWaitMs;
+  return `${list(names)}: commits wait until Patroni names another sync standby, up to ${duration(waitMs)}; no write is lost.`;
 }
 
 /**
  * Whether the leader streams to all responsive replicas and has a sync standby if it had one before. Uses the leader's
  * Postgres as the source, because Patroni notices a lost stream one cycle later.
  */
-export function streamsAsBefore(before: Seen, { snapshot, report }: Seen, since: number): boolean {
+export function isReplicationRestored(before: StackState, { snapshot, report }: StackState, since: number): boolean {
   const leader = snapshot.patroni?.find(({ name }) => name === report.patroni?.leader);
   if (leader?.postgres.value == null) return leader === undefined || leader.postgres.problem?.kind === 'unauthorized';
   if (leader.postgres.status !== 'ok' || (leader.postgres.at ?? 0) < since) return false;
   const replicas = (snapshot.patroni ?? []).filter((node) => node !== leader && node.reading.status === 'ok');
   const { replication } = leader.postgres.value;
-  const confirmed = replication.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum');
-  const named = before.report.patroni?.members.some(({ role }) => isSync(role));
-  return replication.filter(({ state }) => state === 'streaming').length >= replicas.length && (confirmed || !named);
+  const hasSyncStandby = replication.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum');
+  const hadSyncStandby = before.report.patroni?.members.some(({ role }) => isSyncRole(role));
+  return (
+    replication.filter(({ state }) => state === 'streaming').length >= replicas.length &&
+    (hasSyncStandby || !hadSyncStandby)
+  );
 }

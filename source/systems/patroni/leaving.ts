@@ -3,22 +3,22 @@ import { StackError } from '../../base/errors.ts';
 import { byName } from '../../base/topology.ts';
 import type { Access } from '../../engine/types.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { takenDeadlineMs } from '../kit/actions/hand-over.ts';
+import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
 import {
-  type Begun,
-  type Leaving,
-  type Move,
-  type MoveMeans,
-  type Parting,
-  redundancy,
+  type PlannedSwitchover,
+  type PreparedSwitchover,
+  redundancyWarnings,
+  type ScaleDownContext,
+  type ScaleDownRules,
+  type SwitchoverDependencies,
 } from '../kit/actions/leaving.ts';
-import { patroniLiteral } from './actions/rest.ts';
-import { patroniSettleFor, settlePatroni } from './actions/settle.ts';
-import { insistOnSwitchover } from './actions/switchover.ts';
-import { awaitSync, readSyncSettings, setSyncNodeCount, syncNodeCount } from './actions/sync.ts';
-import { isSync } from './rows.ts';
+import { formatPatroniRequest } from './actions/rest.ts';
+import { createPatroniConfigUndo, undoPatroniConfigChange } from './actions/settle.ts';
+import { switchOverWithRetry } from './actions/switchover.ts';
+import { readSyncSettings, setSyncNodeCount, syncNodeCount, waitForSyncStandby } from './actions/sync.ts';
+import { isSyncRole } from './rows.ts';
 
-export const patroniLeaving: Leaving = {
+export const patroniScaleDown: ScaleDownRules = {
   settings: readSyncSettings,
   /** True while there are more sync standbys than configured, because it is unknown which one Patroni drops next. */
   settling({ report: { patroni } }, settings) {
@@ -42,12 +42,12 @@ export const patroniLeaving: Leaving = {
       ...(sizes.leave && syncMode !== 'off'
         ? ['commits may wait for a moment, 3 s at most, when the sync standby stops']
         : []),
-      ...redundancy('Postgres', sizes),
+      ...redundancyWarnings('Postgres', sizes),
     ];
   },
 };
 
-type Heir = {
+type HandoverPlan = {
   readonly from: string;
   readonly to: string;
   /** The `synchronous_node_count` that makes `to` a sync standby; null if synchronous mode is off. */
@@ -56,7 +56,7 @@ type Heir = {
   readonly confirms: boolean;
 };
 
-function move({ seen: { report }, stays }: Parting): Move | string | null {
+function move({ seen: { report }, stays }: ScaleDownContext): PlannedSwitchover | string | null {
   const { patroni } = report;
   const members = patroni?.members ?? [];
   const staying = members.filter(({ name }) => stays(name));
@@ -66,36 +66,44 @@ function move({ seen: { report }, stays }: Parting): Move | string | null {
     return 'nobody leads Patroni, so what the staying members lack cannot be known: wait for a leader';
   if (stays(leader)) return null;
   if (patroni.paused) return `${leader} leads Patroni and leaves, but Patroni is in maintenance mode: resume it first`;
-  const to = bestOf(staying);
+  const to = bestCandidateOf(staying);
   if (to === undefined) return `${leader} leads Patroni and leaves, and none of those that stay may take over`;
   const standbys = patroni.syncMode === 'off' ? null : members.length - 1;
-  const heir: Heir = { from: leader, to: to.name, standbys, confirms: standbys === null || isSync(to.role) };
+  const plan: HandoverPlan = {
+    from: leader,
+    to: to.name,
+    standbys,
+    confirms: standbys === null || isSyncRole(to.role),
+  };
   return {
     system: 'patroni',
     from: leader,
     to: to.name,
     ready: to.reading === 'ok' && to.state === 'streaming',
     effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, connections to ${leader} end`,
-    steps: (settings) => stepsOf(heir, settings[syncNodeCount] ?? null),
-    begin: (access) => begin(heir, access),
+    steps: (settings) => stepsOf(plan, settings[syncNodeCount] ?? null),
+    begin: (access) => begin(plan, access),
     // Wait until the old leader streams again. Stopping it earlier could leave a half-rewound data directory.
     follows: (now) => now.report.patroni?.members.find(({ name }) => name === leader)?.state === 'streaming',
   };
 }
 
-const bestOf = (staying: PatroniReport['members']): PatroniReport['members'][number] | undefined =>
+const bestCandidateOf = (staying: PatroniReport['members']): PatroniReport['members'][number] | undefined =>
   staying
     .filter(({ tags }) => tags.nofailover !== true && tags.nosync !== true && tags.failover_priority !== 0)
     .toSorted(
       (a, b) =>
-        Number(isSync(b.role)) - Number(isSync(a.role)) ||
+        Number(isSyncRole(b.role)) - Number(isSyncRole(a.role)) ||
         Number(b.state === 'streaming') - Number(a.state === 'streaming') ||
         (a.lagBytes ?? 0) - (b.lagBytes ?? 0) ||
         byName(a, b),
     )[0];
 
-function stepsOf({ from, to, standbys, confirms }: Heir, before: unknown): ReturnType<Move['steps']> {
-  const count = (value: unknown) => patroniLiteral('PATCH', '/config', { [syncNodeCount]: value });
+function stepsOf(
+  { from, to, standbys, confirms }: HandoverPlan,
+  before: unknown,
+): ReturnType<PlannedSwitchover['steps']> {
+  const count = (value: unknown) => formatPatroniRequest('PATCH', '/config', { [syncNodeCount]: value });
   const first = {
     kind: 'patroni-sync',
     names: [to],
@@ -108,59 +116,63 @@ function stepsOf({ from, to, standbys, confirms }: Heir, before: unknown): Retur
       kind: 'patroni-switchover',
       names: [to, from],
       text: `${to} takes over from ${from}`,
-      literal: patroniLiteral('POST', '/switchover', { leader: from, candidate: to }),
+      literal: formatPatroniRequest('POST', '/switchover', { leader: from, candidate: to }),
     },
   ];
 }
 
 /** Allows several Patroni cycles for the choice of sync standbys to stabilise. */
-const syncPatienceMs = 20_000;
-const lookAgainMs = 500;
+const syncTimeoutMs = 20_000;
+const retryDelayMs = 500;
 
-async function begin(heir: Heir, access: readonly Access[]): Promise<Begun> {
-  const undo = heir.standbys === null ? null : await patroniSettleFor(access);
+async function begin(plan: HandoverPlan, access: readonly Access[]): Promise<PreparedSwitchover> {
+  const undo = plan.standbys === null ? null : await createPatroniConfigUndo(access);
   return {
     undo,
-    putBack: async () => (undo === null ? null : settlePatroni(undo, access)),
-    run: (moving) => takeOver(heir, access, moving),
+    putBack: async () => (undo === null ? null : undoPatroniConfigChange(undo, access)),
+    run: (dependencies) => takeOver(plan, access, dependencies),
   };
 }
 
-async function takeOver(heir: Heir, access: readonly Access[], moving: MoveMeans): Promise<void> {
-  const { from, to, standbys, confirms } = heir;
-  const { means, say, signal, onStep, turn } = moving;
+async function takeOver(
+  plan: HandoverPlan,
+  access: readonly Access[],
+  dependencies: SwitchoverDependencies,
+): Promise<void> {
+  const { from, to, standbys, confirms } = plan;
+  const { means, say, signal, onStep, turn } = dependencies;
   await turn();
-  const patience = performance.now() + syncPatienceMs;
-  for (let wanting = !confirms; ; wanting = true) {
-    if (wanting) await makeSync(heir, access, moving);
+  const deadline = performance.now() + syncTimeoutMs;
+  for (let needsSync = !confirms; ; needsSync = true) {
+    if (needsSync) await makeSyncStandby(plan, access, dependencies);
     signal.throwIfAborted();
     onStep('patroni-switchover');
     try {
-      await insistOnSwitchover({ access, leader: from, candidate: to }, say);
+      await switchOverWithRetry({ access, leader: from, candidate: to }, say);
       break;
     } catch (error) {
       const isSyncOnly = standbys !== null && error instanceof StackError && /sync_standby/.test(error.message);
-      if (!isSyncOnly || performance.now() > patience) throw error;
+      if (!isSyncOnly || performance.now() > deadline) throw error;
       // Patroni has since picked another sync standby, as it does right after an earlier change was undone.
       say(`commits do not wait for ${to} any more`);
-      await sleep(lookAgainMs, undefined, { signal });
+      await sleep(retryDelayMs, undefined, { signal });
     }
   }
   await means.until(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
-    deadlineMs: takenDeadlineMs,
+    deadlineMs: takeoverTimeoutMs,
     what: `${to} leads and takes writes`,
     signal,
   });
   say(`${to} leads instead of ${from}`);
 }
 
-async function makeSync(
-  { from, to, standbys }: Heir,
+async function makeSyncStandby(
+  { from, to, standbys }: HandoverPlan,
   access: readonly Access[],
-  { say, signal, onStep }: MoveMeans,
+  { say, signal, onStep }: SwitchoverDependencies,
 ): Promise<void> {
   onStep('patroni-sync');
   await setSyncNodeCount(access, from, standbys);
-  await awaitSync(access, { leader: from, candidate: to }, signal);
+  await waitForSyncStandby(access, { leader: from, candidate: to }, signal);
   say(`commits wait for ${to} too, for now`);
 }

@@ -7,13 +7,13 @@
  * can be read back after a failover.
  */
 import { StackError } from '../../base/errors.ts';
-import type { Answer } from '../kit/drills/ledger-store.ts';
+import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
 import { codeOf, messageOf } from '../kit/failures.ts';
 import type { PostgresClient } from './ask/postgres-client.ts';
 
 export type MarkerKind = 'heartbeat' | 'ledger';
 export type Marker = { readonly oid: string; readonly text: string };
-export type WriteResult = Answer & { readonly isForbidden?: true; readonly previous?: string | null };
+export type WriteResult = WriteOutcome & { readonly isForbidden?: true; readonly previous?: string | null };
 
 /** Markers use fixed OID ranges, so that the OID index finds them quickly among the user's large objects. */
 const ranges: Readonly<Record<MarkerKind, { readonly first: number; readonly size: number }>> = {

@@ -1,31 +1,31 @@
-import type { Told } from '../../base/events.ts';
-import { plain } from '../../base/format.ts';
-import type { PatroniSwitch } from '../../base/usage.ts';
+import type { EventInput } from '../../base/events.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import type { PatroniHistoryEntry } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 
 /** The uninformative reason that Patroni records for nearly every timeline change. */
-const usualReason = 'no recovery target specified';
+const defaultReason = 'no recovery target specified';
 
 /** Converts Patroni's timeline history into past events, using the member with the most recent history. */
-export function patroniMemories({ patroni }: Snapshot): Told[] {
+export function patroniPastEvents({ patroni }: Snapshot): EventInput[] {
   const histories = (patroni ?? []).flatMap(({ reading }) => {
-    const claim = reading.status === 'ok' || reading.status === 'stale' ? reading.value : null;
-    return claim?.history ? [{ lines: claim.history, timeline: claim.timeline }] : [];
+    const status = reading.status === 'ok' || reading.status === 'stale' ? reading.value : null;
+    return status?.history ? [{ lines: status.history, timeline: status.timeline }] : [];
   });
-  const [known] = histories.sort((a, b) => (b.lines.at(-1)?.timeline ?? 0) - (a.lines.at(-1)?.timeline ?? 0));
-  if (known === undefined) return [];
-  return known.lines.flatMap(({ timeline, at, reason, newLeader }: PatroniSwitch, index): Told[] => {
+  const [newest] = histories.sort((a, b) => (b.lines.at(-1)?.timeline ?? 0) - (a.lines.at(-1)?.timeline ?? 0));
+  if (newest === undefined) return [];
+  return newest.lines.flatMap(({ timeline, at, reason, newLeader }: PatroniHistoryEntry, index): EventInput[] => {
     if (at === null) return [];
-    const next = known.lines[index + 1]?.timeline ?? timeline + 1;
-    const leader = newLeader === null ? null : plain(newLeader);
-    const why = reason === usualReason || reason === '' ? '' : ` (${plain(reason)})`;
+    const next = newest.lines[index + 1]?.timeline ?? timeline + 1;
+    const leader = newLeader === null ? null : sanitizeLine(newLeader);
+    const reasonNote = reason === defaultReason || reason === '' ? '' : ` (${sanitizeLine(reason)})`;
     return [
       {
         at,
         source: 'patroni',
         subject: leader,
         level: 'info',
-        text: `${leader === null ? 'TL' : `${leader} leads · TL`} ${timeline}→${next}${why}`,
+        text: `${leader === null ? 'TL' : `${leader} leads · TL`} ${timeline}→${next}${reasonNote}`,
         fact: leader === null ? null : { topic: 'patroni.leader', value: leader },
       },
     ];

@@ -1,7 +1,7 @@
-import { type Place, quoted } from '../kit/connection-parts.ts';
+import { type MemberAddress, quoted } from '../kit/connection-parts.ts';
 
-type Settings = {
-  readonly places: readonly Place[];
+type SnippetOptions = {
+  readonly places: readonly MemberAddress[];
   /** JavaScript source of the options that all hosts share. */
   readonly options: readonly string[];
   readonly timeoutMs: number;
@@ -14,7 +14,7 @@ type Settings = {
  * The snippet tests every connection, because a demoted leader accepts connections but refuses writes. Without `error`
  * listeners on the pool and on each client, a broken connection crashes the process (node-postgres.com/apis/pool).
  */
-export const nodePostgresSnippet = ({ places, options, timeoutMs }: Settings): string => `\
+export const nodePostgresSnippet = ({ places, options, timeoutMs }: SnippetOptions): string => `\
 // Import pg, then call connect() in place of pool.connect(), and release the client as usual.
 const hosts = [${places.map(({ host, port }) => `{ host: ${quoted(host)}, port: ${port} }`).join(', ')}];
 const options = { ${[...options, `connectionTimeoutMillis: ${timeoutMs}`].join(', ')} };

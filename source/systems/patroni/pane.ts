@@ -1,21 +1,21 @@
 import { bytes, count, elapsed, lag, rate, roleName } from '../../base/format.ts';
-import type { History } from '../../monitor/types.ts';
+import type { MetricHistory } from '../../monitor/types.ts';
 import type { PatroniReport, PatroniRow } from '../../stack/report.ts';
-import { keep } from '../../text/filter.ts';
-import { type Span, span } from '../../text/spans.ts';
+import { applyFilter } from '../../text/filter.ts';
+import { span, type TextSpan } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { sanitizeText } from '../../text/text.ts';
 import {
-  type Hearsay,
   latencyColumn,
   memberColumn,
   memberTable,
   namesOf,
-  type Says,
+  type PeerReport,
+  type PeerReports,
   type SystemPane,
   sparkColumn,
 } from '../kit/pane.ts';
-import { isSync } from './rows.ts';
+import { isSyncRole } from './rows.ts';
 
 export const patroniPane: SystemPane = {
   title: 'Patroni',
@@ -26,7 +26,7 @@ export const patroniPane: SystemPane = {
   content(view, options) {
     const patroni = view.report.patroni;
     if (patroni === null) return { level: 'ok', facts: [], sections: [], empty: 'no Patroni in this stack' };
-    const rows = keep(
+    const rows = applyFilter(
       options.filter,
       patroni.members,
       (row) => `${row.name} ${roleName(row.role)} ${row.state ?? ''} ${row.container}`,
@@ -40,16 +40,16 @@ export const patroniPane: SystemPane = {
   },
 };
 
-function factsOf(patroni: PatroniReport): Span[] {
-  const confirming = patroni.members.filter((row) => isSync(row.role));
+function factsOf(patroni: PatroniReport): TextSpan[] {
+  const confirming = patroni.members.filter((row) => isSyncRole(row.role));
   const writable =
     patroni.writable === null
       ? span('writable ?')
       : patroni.writable
         ? span('writable')
-        : span(notWritable(patroni.unwrittenMs), 'bad');
+        : span(formatNotWritable(patroni.unwrittenMs), 'bad');
   return [
-    span(patroni.leader === null ? 'no leader' : `leader ${clean(patroni.leader)}`),
+    span(patroni.leader === null ? 'no leader' : `leader ${sanitizeText(patroni.leader)}`),
     writable,
     patroni.timeline === null ? null : span(`TL ${patroni.timeline}`),
     patroni.paused ? span('paused', 'strong') : null,
@@ -60,10 +60,10 @@ function factsOf(patroni: PatroniReport): Span[] {
 }
 
 /** Formats "not writable", with the duration if the heartbeat writes have measured it. */
-export const notWritable = (ms: number | undefined): string =>
+export const formatNotWritable = (ms: number | undefined): string =>
   `not writable${ms === undefined ? '' : ` for ${elapsed(ms)}`}`;
 
-const leads = (row: PatroniRow): boolean => row.role === 'leader' || row.role === 'standby_leader';
+const isLeader = (row: PatroniRow): boolean => row.role === 'leader' || row.role === 'standby_leader';
 
 /** Summarises anything unusual about a member: a pending restart, Postgres errors and tags. */
 function notesOf(row: PatroniRow): string {
@@ -77,15 +77,15 @@ function notesOf(row: PatroniRow): string {
     .join(', ');
 }
 
-const columnsFor = (history: History, members: readonly PatroniRow[]): readonly Column<PatroniRow>[] => [
-  memberColumn((row) => leads(row) && row.reading === 'ok'),
+const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): readonly Column<PatroniRow>[] => [
+  memberColumn((row) => isLeader(row) && row.reading === 'ok'),
   {
     id: 'role',
     title: 'ROLE',
     kind: 'identity',
     width: 12,
     keep: 90,
-    cell: (row) => clean(roleName(row.role)),
+    cell: (row) => sanitizeText(roleName(row.role)),
     sort: (row) => row.role,
   },
   {
@@ -95,8 +95,8 @@ const columnsFor = (history: History, members: readonly PatroniRow[]): readonly 
     width: 9,
     keep: 65,
     cell: (row) => {
-      const usual = row.state === 'running' || row.state === 'streaming';
-      return span(clean(row.state ?? '–'), usual ? 'plain' : 'strong');
+      const isNormal = row.state === 'running' || row.state === 'streaming';
+      return span(sanitizeText(row.state ?? '–'), isNormal ? 'plain' : 'strong');
     },
     sort: (row) => row.state,
   },
@@ -107,7 +107,7 @@ const columnsFor = (history: History, members: readonly PatroniRow[]): readonly 
     // While a restart is pending, this column takes priority over the state column.
     ...(members.some((row) => row.pendingRestart) ? { width: 15, keep: 66 } : { width: 8, keep: 15 }),
     grows: { by: 'room', max: 40 },
-    cell: (row) => span(clean(notesOf(row)), 'strong'),
+    cell: (row) => span(sanitizeText(notesOf(row)), 'strong'),
   },
   {
     id: 'timeline',
@@ -142,7 +142,7 @@ const columnsFor = (history: History, members: readonly PatroniRow[]): readonly 
     kind: 'figure',
     width: 5,
     keep: 70,
-    cell: (row) => (leads(row) ? span('–', 'faint') : lag(row.lagBytes)),
+    cell: (row) => (isLeader(row) ? span('–', 'faint') : lag(row.lagBytes)),
     sort: (row) => row.lagBytes,
   },
   sparkColumn('TPS 5m', history, 'tps', 10),
@@ -158,14 +158,14 @@ const columnsFor = (history: History, members: readonly PatroniRow[]): readonly 
   latencyColumn(),
 ];
 
-export const patroniHearsay: Hearsay = ({ patroni }, self) =>
-  (patroni ?? []).flatMap((row): Says[] => {
+export const patroniPeerReports: PeerReports = ({ patroni }, self) =>
+  (patroni ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
     const { cluster, streams, name } = row.reading.value;
-    const own = patroni?.find((entry) => entry.name === self)?.reading.value?.name || self;
-    const seen = cluster?.members.find((entry) => entry.name === own);
-    const stream = streams.find((entry) => entry.name === own);
-    const view = seen === undefined ? 'not in its view of the cluster' : `${roleName(seen.role)}, ${seen.state}`;
+    const patroniName = patroni?.find((entry) => entry.name === self)?.reading.value?.name || self;
+    const listed = cluster?.members.find((entry) => entry.name === patroniName);
+    const stream = streams.find((entry) => entry.name === patroniName);
+    const view = listed === undefined ? 'not in its view of the cluster' : `${roleName(listed.role)}, ${listed.state}`;
     return [
       [
         row.name,

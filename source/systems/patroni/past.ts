@@ -1,30 +1,30 @@
 import { StackError } from '../../base/errors.ts';
 import { list } from '../../base/format.ts';
 import type { Access } from '../../engine/types.ts';
-import { base64, type EtcdGateway, fromBase64, openEtcdGateway, withPrefix } from '../etcd/ask/gateway.ts';
+import { base64, type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway } from '../etcd/ask/gateway.ts';
 import {
-  type DataGround,
-  type Needed,
-  type Needs,
-  nobodyElse,
-  type Rostered,
+  type DeclaredMember,
+  noRequiredMembers,
+  type RequiredMembers,
+  type RestartContext,
+  type RestartRequirements,
   servicesOf,
 } from '../kit/actions/needed.ts';
 import { fieldsOf, listOf, numberOf, textOrNull } from '../kit/fields.ts';
-import { until } from '../kit/until.ts';
+import { pollUntil } from '../kit/until.ts';
 
-export const patroniNeeded: Needs = {
-  async byMembers(ground) {
-    const members = servicesOf(ground.roster.filter(({ role }) => role === 'patroni'));
-    const scopes = ground.services.filter(({ name }) => members.includes(name));
+export const patroniRequirements: RestartRequirements = {
+  async byMembers(context) {
+    const members = servicesOf(context.roster.filter(({ role }) => role === 'patroni'));
+    const scopes = context.services.filter(({ name }) => members.includes(name));
     const scope = scopes.find(({ environment }) => environment.PATRONI_SCOPE)?.environment.PATRONI_SCOPE ?? null;
-    const past = await readPatroniPast(ground.access, scope, ground);
-    return past === null ? null : patroniNeeds(past, ground.roster);
+    const past = await readStoredState(context.access, scope, context);
+    return past === null ? null : requiredPatroniMembers(past, context.roster);
   },
 };
 
 /** The cluster state that Patroni left in etcd. */
-type PatroniPast = {
+type PatroniStoredState = {
   /** The members that `/sync` allows to lead: the leader first, then the standbys that have all acknowledged writes. */
   readonly sync: readonly string[];
   /** Whether quorum commit was used, in which case no single standby is known to have all writes. */
@@ -37,18 +37,18 @@ type PatroniPast = {
  * Determines which other members must start so that Patroni can elect a leader. It promotes only members named in
  * `/sync` (patroni/ha.py, is_healthiest_node). With asynchronous replication, only the last leader has all writes.
  */
-export function patroniNeeds(past: PatroniPast, roster: readonly Rostered[]): Needed {
+export function requiredPatroniMembers(past: PatroniStoredState, roster: readonly DeclaredMember[]): RequiredMembers {
   const members = roster.filter(({ role }) => role === 'patroni');
   const named = past.sync.length > 0 ? past.sync : past.leader === null ? [] : [past.leader];
   const known = named.flatMap((name) => members.find(({ addresses }) => addresses.includes(name.toLowerCase())) ?? []);
-  const able = known.filter(({ hasData }) => hasData);
+  const withData = known.filter(({ hasData }) => hasData);
   const absent = members.filter(({ stays, hasData }) => !stays && hasData);
   if (known.length === 0) {
     // Either an asynchronous cluster never changed its leader, or the names do not appear in the compose file.
-    if (absent.length === 0) return nobodyElse;
+    if (absent.length === 0) return noRequiredMembers;
     return { services: servicesOf(absent), why: 'who led Patroni last is not known' };
   }
-  if (able.length === 0) {
+  if (withData.length === 0) {
     const staying = members.find(({ stays }) => stays)?.service ?? 'NAME';
     return {
       services: [],
@@ -56,36 +56,38 @@ export function patroniNeeds(past: PatroniPast, roster: readonly Rostered[]): Ne
     };
   }
   if (past.quorum) {
-    const needed = able.filter(({ stays }) => !stays);
-    return needed.length === 0 ? nobodyElse : { services: servicesOf(needed), why: `Patroni counts on ${list(named)}` };
+    const needed = withData.filter(({ stays }) => !stays);
+    return needed.length === 0
+      ? noRequiredMembers
+      : { services: servicesOf(needed), why: `Patroni counts on ${list(named)}` };
   }
-  if (able.some(({ stays }) => stays)) return nobodyElse;
+  if (withData.some(({ stays }) => stays)) return noRequiredMembers;
   // One member is enough. A second would become its sync standby and displace the members that stay.
-  return { services: servicesOf(able.slice(0, 1)), why: `Patroni lets only ${list(named)} lead` };
+  return { services: servicesOf(withData.slice(0, 1)), why: `Patroni lets only ${list(named)} lead` };
 }
 
-const callDeadlineMs = 1_000;
+const callTimeoutMs = 1_000;
 
 /**
  * Reads Patroni's stored state as soon as etcd has a quorum. Returns null if there is none or on timeout. If `scope` is
  * null (the compose file does not set it), etcd must hold exactly one cluster.
  */
-async function readPatroniPast(
+async function readStoredState(
   access: readonly Access[],
   scope: string | null,
-  { deadlineMs, signal }: Pick<DataGround, 'deadlineMs' | 'signal'>,
-): Promise<PatroniPast | null> {
-  const ways = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-  if (ways.length === 0) return null;
-  const gateways = ways.map(openEtcdGateway);
-  const ask = async (): Promise<{ readonly past: PatroniPast | null } | null> => {
+  { deadlineMs, signal }: Pick<RestartContext, 'deadlineMs' | 'signal'>,
+): Promise<PatroniStoredState | null> {
+  const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
+  if (connections.length === 0) return null;
+  const gateways = connections.map(openEtcdGateway);
+  const tryRead = async (): Promise<{ readonly past: PatroniStoredState | null } | null> => {
     signal?.throwIfAborted();
-    const answers = gateways.map(async (gateway) => ({ past: await pastFrom(gateway, scope) }));
+    const answers = gateways.map(async (gateway) => ({ past: await readStoredStateFrom(gateway, scope) }));
     // An etcd member refuses the request if it has no quorum or is still starting.
     return Promise.any(answers).catch(() => null);
   };
   try {
-    return (await until(ask, { everyMs: 200, deadlineMs, what: 'etcd answers' })).past;
+    return (await pollUntil(tryRead, { everyMs: 200, deadlineMs, what: 'etcd answers' })).past;
   } catch (error) {
     if (error instanceof StackError) return null;
     throw error;
@@ -95,30 +97,32 @@ async function readPatroniPast(
 }
 
 /** The keys and their formats are defined in patroni/dcs/__init__.py. */
-async function pastFrom(gateway: EtcdGateway, scope: string | null): Promise<PatroniPast | null> {
+async function readStoredStateFrom(gateway: EtcdGateway, scope: string | null): Promise<PatroniStoredState | null> {
   const range = async (request: object) => {
-    const { kvs } = await gateway.call('/v3/kv/range', request, callDeadlineMs);
+    const { kvs } = await gateway.call('/v3/kv/range', request, callTimeoutMs);
     return listOf(kvs).map(fieldsOf);
   };
-  const keys = await range({ ...withPrefix('/'), keys_only: true, limit: '20000' });
+  const keys = await range({ ...etcdPrefixRange('/'), keys_only: true, limit: '20000' });
   const clusters = keys.map(({ key }) => fromBase64(key)).filter((key) => key.endsWith('/initialize'));
-  const mine = clusters.filter((key) => scope === null || key.endsWith(`/${scope}/initialize`));
-  const [cluster] = mine;
-  if (cluster === undefined || mine.length > 1) return null;
+  const matching = clusters.filter((key) => scope === null || key.endsWith(`/${scope}/initialize`));
+  const [cluster] = matching;
+  if (cluster === undefined || matching.length > 1) return null;
   const textAt = async (name: string) => {
     const [pair] = await range({ key: base64(cluster.replace(/initialize$/, name)) });
     return fromBase64(pair?.value);
   };
   const [sync, leader, history] = await Promise.all([textAt('sync'), textAt('leader'), textAt('history')]);
-  return parsePatroniPast({ sync, leader, history });
+  return parsePatroniStoredState({ sync, leader, history });
 }
 
 /** Parses the values of the keys. A missing key is passed as ''. */
-export function parsePatroniPast(keys: Readonly<Record<'sync' | 'leader' | 'history', string>>): PatroniPast {
-  const sync = fieldsOf(parsed(keys.sync));
+export function parsePatroniStoredState(
+  keys: Readonly<Record<'sync' | 'leader' | 'history', string>>,
+): PatroniStoredState {
+  const sync = fieldsOf(tryParseJson(keys.sync));
   const leader = textOrNull(sync.leader);
   const standbys = textOrNull(sync.sync_standby) ?? '';
-  const last = listOf(listOf(parsed(keys.history)).at(-1));
+  const last = listOf(listOf(tryParseJson(keys.history)).at(-1));
   return {
     sync: leader === null ? [] : [leader, ...standbys.split(',').filter(Boolean)],
     quorum: numberOf(sync.quorum) > 0,
@@ -126,7 +130,7 @@ export function parsePatroniPast(keys: Readonly<Record<'sync' | 'leader' | 'hist
   };
 }
 
-function parsed(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

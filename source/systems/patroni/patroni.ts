@@ -1,18 +1,18 @@
-import type { PatroniClaim, PostgresClaim } from '../../base/usage.ts';
+import type { PatroniProbeResult, PostgresProbeResult } from '../../base/usage.ts';
 import type { PatroniReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
-import type { PatroniSettle } from './actions/settle.ts';
-import { patroniChanges, patroniMeaning } from './changes.ts';
+import type { PatroniConfigUndo } from './actions/settle.ts';
+import { interpretPatroniFact, patroniChanges } from './changes.ts';
 import { patroniClusters } from './clusters.ts';
 import type { PatroniFacts } from './doctor/examined.ts';
-import { patroniFigures } from './figures.ts';
-import { patroniFinding } from './find.ts';
-import { patroniMemories } from './memories.ts';
-import { patroniHearsay, patroniPane } from './pane.ts';
+import { patroniMetrics } from './figures.ts';
+import { patroniDiscovery } from './find.ts';
+import { patroniPastEvents } from './memories.ts';
+import { patroniPane, patroniPeerReports } from './pane.ts';
 import { assessPatroni } from './rules.ts';
 
 type Patroni = {
-  claims: { patroni: PatroniClaim; postgres: PostgresClaim };
+  claims: { patroni: PatroniProbeResult; postgres: PostgresProbeResult };
   report: PatroniReport;
   examined: PatroniFacts;
 };
@@ -21,27 +21,28 @@ type Patroni = {
 export const patroni: System<Patroni> = {
   title: 'Patroni',
   short: 'pg',
-  find: patroniFinding,
+  find: patroniDiscovery,
   standsOn: ['etcd'],
   clusters: patroniClusters,
   judge: (snapshot, { etcd }) => assessPatroni(snapshot, etcd?.tells ?? null),
   canLose: ({ canLose }) => canLose,
   leader: ({ leader }) => leader,
   changes: patroniChanges,
-  means: patroniMeaning,
-  remembers: patroniMemories,
+  means: interpretPatroniFact,
+  remembers: patroniPastEvents,
   status: async () => (await import('./status.ts')).status,
-  figures: patroniFigures,
+  figures: patroniMetrics,
   pane: patroniPane,
-  hearsay: patroniHearsay,
+  hearsay: patroniPeerReports,
   probes: {
     patroni: async () => (await import('./ask/probe.ts')).openPatroniProbe,
     postgres: async () => (await import('./ask/postgres.ts')).openPostgresProbe,
   },
   clients: async () => (await import('./clients/clients.ts')).clients,
   hasMoved: (snapshot) => (snapshot.patroni ?? []).some(({ reading }) => (reading.value?.timeline ?? 1) > 1),
-  keep: async (tell, attend) => (await import('./ask/keep-patroni-keys.ts')).keepPatroniKeys(tell, attend),
-  clock: async (ways, tell) => (await import('./ask/watch-leader-key.ts')).watchLeaderKey(ways, tell),
+  keep: async (emit, onWatchEnded) =>
+    (await import('./ask/keep-patroni-keys.ts')).maintainPatroniKeyWatches(emit, onWatchEnded),
+  clock: async (connections, emit) => (await import('./ask/watch-leader-key.ts')).watchLeaderKey(connections, emit),
   // Each member caches the etcd keys, so its reports can lag (patroni/dcs/etcd3.py, KVCache).
   belated: { ms: 2_000 },
   writes: {
@@ -50,14 +51,14 @@ export const patroni: System<Patroni> = {
     ledger: async () => (await import('./drills/ledger.ts')).openPostgresStore,
     targetMs: 60_000,
     loss: 'none',
-    beat: async () => (await import('./heartbeat.ts')).openPostgresLine,
+    beat: async () => (await import('./heartbeat.ts')).openPostgresHeartbeat,
     prove: async () => (await import('./heartbeat.ts')).openPostgresProof,
   },
   operations: async () => (await import('./operations.ts')).operations,
   doctor: async () => (await import('./doctor/doctor.ts')).examination,
   requests: {
     crash: {
-      does: (who) => `Kills the postgres process inside ${who}; the container goes on.`,
+      does: (name) => `Kills the postgres process inside ${name}; the container goes on.`,
       dated: 'engine',
       undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // the container may exit with Postgres
       run: async (target, { engine }) => ({
@@ -65,13 +66,13 @@ export const patroni: System<Patroni> = {
       }),
     },
     'patroni-switchover': {
-      does: (who) => `Asks Patroni to switch over from ${who}.`,
+      does: (name) => `Asks Patroni to switch over from ${name}.`,
       handsOver: true,
       run: async ({ name }, { access }) =>
         (await import('./actions/switchover.ts')).switchOverPatroni({ access, leader: name, candidate: null }),
     },
     'patroni-failover': {
-      does: (who) => `Asks Patroni to fail over from ${who}.`,
+      does: (name) => `Asks Patroni to fail over from ${name}.`,
       handsOver: true,
       async run({ name }, { access, seen: { report } }) {
         const others = (report.patroni?.members ?? []).filter((member) => member.name !== name);
@@ -80,7 +81,8 @@ export const patroni: System<Patroni> = {
       },
     },
   },
-  settle: async (undo: PatroniSettle, ways) => (await import('./actions/settle.ts')).settlePatroni(undo, ways),
+  settle: async (undo: PatroniConfigUndo, connections) =>
+    (await import('./actions/settle.ts')).undoPatroniConfigChange(undo, connections),
   undo: { restore: async () => (await import('./actions/restore-undo.ts')).undoRestore },
   drills: async () => (await import('./drills/drills.ts')).drills,
 };

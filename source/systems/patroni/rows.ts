@@ -1,8 +1,8 @@
-import { isOut, rowError, rowReading } from '../../base/presence.ts';
+import { isKnownDown, rowError, rowReading } from '../../base/presence.ts';
 import { ageMs } from '../../base/reading.ts';
 import type { PatroniRow } from '../../stack/report.ts';
-import { isBefore } from '../kit/version.ts';
-import { type ClusterRow, nodeCalled, type PatroniNode } from './leader.ts';
+import { isOlderVersion } from '../kit/version.ts';
+import { type ClusterRow, findPatroniNode, type PatroniNode } from './leader.ts';
 
 /** Builds a member's report row from its own status, the cluster view and the leader's status. */
 export function patroniRow(
@@ -42,9 +42,9 @@ export function patroniRow(
  * down has no state, because the cluster view keeps its last one until its key expires.
  */
 function stateOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow | undefined): string | null {
-  if (isOut(node)) return null;
+  if (isKnownDown(node)) return null;
   if (node !== leader && isStreaming(node, leader)) return 'streaming';
-  if (isDropped(node, leader)) return 'running';
+  if (isStreamDropped(node, leader)) return 'running';
   return (node.claim?.replicationState || node.claim?.state) ?? listed?.state ?? node.reading.value?.state ?? null;
 }
 
@@ -70,16 +70,17 @@ function lagOf(node: PatroniNode, leader: PatroniNode | null, listed: ClusterRow
 }
 
 /** Whether commits wait for a member with this role. */
-export const isSync = (role: string | null | undefined): boolean =>
+export const isSyncRole = (role: string | null | undefined): boolean =>
   role === 'sync_standby' || role === 'quorum_standby';
 
 /** Uses the member's own status. Before Patroni 3.0.4 that omits streaming, so the leader's streams are checked instead. */
 export function isStreaming(node: PatroniNode, leader: PatroniNode | null): boolean {
   const { claim } = node;
-  if (claim === null || isDropped(node, leader)) return false;
+  if (claim === null || isStreamDropped(node, leader)) return false;
   if (claim.state === 'streaming' || claim.replicationState === 'streaming') return true;
-  if (claim.state !== 'running' || claim.replicationState !== null || !isBefore(claim.version, '3.0.4')) return false;
-  if (leader === null || isOut(leader)) return false;
+  if (claim.state !== 'running' || claim.replicationState !== null || !isOlderVersion(claim.version, '3.0.4'))
+    return false;
+  if (leader === null || isKnownDown(leader)) return false;
   const streams = leader.claim?.streams ?? leader.database.claim?.replication;
   // Assume streaming for a cascading replica, or if the leader is not reporting its streams right now.
   if (streams === undefined || claim.tags.replicatefrom) return true;
@@ -87,7 +88,7 @@ export function isStreaming(node: PatroniNode, leader: PatroniNode | null): bool
 }
 
 /** Whether the leader has dropped a standby's stream. A hung standby keeps reporting `streaming`. Cascading replicas are exempt. */
-export function isDropped(node: PatroniNode, leader: PatroniNode | null): boolean {
+export function isStreamDropped(node: PatroniNode, leader: PatroniNode | null): boolean {
   const streams = leader?.database.claim?.replication;
   if (streams === undefined || node.database.claim?.unheardMs === undefined || node.claim?.tags.replicatefrom)
     return false;
@@ -98,4 +99,4 @@ export function isDropped(node: PatroniNode, leader: PatroniNode | null): boolea
 const streamOf = <Stream extends { readonly name: string; readonly address: string | null }>(
   node: PatroniNode,
   streams: readonly Stream[],
-): Stream | undefined => streams.find(({ name, address }) => nodeCalled([node], name, address) === node);
+): Stream | undefined => streams.find(({ name, address }) => findPatroniNode([node], name, address) === node);

@@ -1,9 +1,9 @@
 import * as format from '../../base/format.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { cell, right } from '../../text/plain-table.ts';
-import { nameCell, note, now, type StatusPart } from '../kit/status.ts';
+import { cell, rightCell } from '../../text/plain-table.ts';
+import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
-export const status: StatusPart<PatroniReport> = {
+export const status: StatusTableSpec<PatroniReport> = {
   facts(report) {
     const writable = report.writable === null ? 'writable unknown' : report.writable ? 'writable' : 'not writable';
     const sync = report.syncMode === null ? 'unknown' : report.syncMode;
@@ -15,23 +15,23 @@ export const status: StatusPart<PatroniReport> = {
       ...(report.paused ? ['paused'] : []),
     ];
   },
-  columns: ['MEMBER', 'ROLE', 'STATE', right('TL'), right('LAG'), right('TPS'), right('CONN'), 'NOTE'],
+  columns: ['MEMBER', 'ROLE', 'STATE', rightCell('TL'), rightCell('LAG'), rightCell('TPS'), rightCell('CONN'), 'NOTE'],
   cells(row, report) {
     const database = row.postgres.reading === 'ok' || row.postgres.reading === 'stale' ? row.postgres : null;
-    const trouble = row.postgres.reading === 'ok' ? '' : `postgres ${row.postgres.reading}`;
+    const postgresProblem = row.postgres.reading === 'ok' ? '' : `postgres ${row.postgres.reading}`;
     return [
       nameCell(row, row.name === report.leader),
       cell(format.roleName(row.role)),
-      cell(now(row, row.state) ?? format.none),
-      right(format.count(now(row, row.timeline))),
-      right(format.lag(now(row, row.lagBytes))),
-      right(format.rate(database?.tps ?? null)),
-      right(
+      cell(valueIfCurrent(row, row.state) ?? format.none),
+      rightCell(format.count(valueIfCurrent(row, row.timeline))),
+      rightCell(format.lag(valueIfCurrent(row, row.lagBytes))),
+      rightCell(format.rate(database?.tps ?? null)),
+      rightCell(
         database === null
           ? format.none
           : `${format.count(database.connections)}/${format.count(database.maxConnections)}`,
       ),
-      note(row, trouble, row.pendingRestart ? 'pending restart' : ''),
+      noteCell(row, postgresProblem, row.pendingRestart ? 'pending restart' : ''),
     ];
   },
 };

@@ -1,12 +1,12 @@
 import { StackError } from '../../base/errors.ts';
-import { plain, plural } from '../../base/format.ts';
+import { plural, sanitizeLine } from '../../base/format.ts';
 import { untilDisplayed, withRollback } from '../kit/actions/rollback.ts';
-import { settleFirst } from '../kit/actions/settle-first.ts';
-import { wayTo } from '../kit/actions/targets.ts';
-import { previewOf, refusal } from '../kit/preview.ts';
-import type { Action, Given, Running, Seen, Target } from '../kit/types.ts';
-import type { PgbouncerClaim } from './claim.ts';
-import { readState, withConsole } from './console.ts';
+import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
+import { findMemberAccess } from '../kit/actions/targets.ts';
+import { previewOf, refusedPreview } from '../kit/preview.ts';
+import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../kit/types.ts';
+import type { PgbouncerStatus } from './claim.ts';
+import { readPgbouncerStatus, withConsole } from './console.ts';
 import {
   commandFor,
   isPaused,
@@ -22,20 +22,20 @@ import type { PgbouncerRow } from './rules.ts';
 /** PAUSE returns only after the open transactions have ended. */
 const pauseTimeoutMs = 30_000;
 
-const rowOf = ({ member }: Pick<Target, 'member'>, { report }: Seen): PgbouncerRow | undefined =>
+const rowOf = ({ member }: Pick<Target, 'member'>, { report }: StackState): PgbouncerRow | undefined =>
   report.pgbouncer?.members.find(({ name }) => name === member);
 
 const nameOf = (targets: readonly Target[]): string => targets[0]?.member ?? '';
 
-const claimOf = ({ targets, seen }: Given): PgbouncerClaim | null =>
+const statusOf = ({ targets, seen }: ActionContext): PgbouncerStatus | null =>
   seen.snapshot.pgbouncer?.find(({ name }) => name === nameOf(targets))?.reading.value ?? null;
 
-async function pause(running: Running): Promise<string> {
-  const { means, targets, signal } = running;
+async function pause(context: ActionRunContext): Promise<string> {
+  const { means, targets, signal } = context;
   const name = nameOf(targets);
-  await settleFirst(means);
-  const access = await wayTo(means, 'pgbouncer', name);
-  const before = await readState(access);
+  await undoLeftoverChanges(means);
+  const access = await findMemberAccess(means, 'pgbouncer', name);
+  const before = await readPgbouncerStatus(access);
   const obstacle = pauseObstacle(before);
   if (obstacle !== null) throw new StackError('precondition', `cannot pause ${name}: ${obstacle}`);
   const scopes = scopesToPause(before);
@@ -52,22 +52,23 @@ async function pause(running: Running): Promise<string> {
       if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
       throw new StackError('timeout', `${cause.message}: PAUSE waits for open transactions to end`, { cause });
     });
-    const after = await readState(access);
+    const after = await readPgbouncerStatus(access);
     if (!scopes.every((scope) => isPaused(after, scope))) {
       throw new StackError('rejected', `${name} accepted PAUSE but does not report a pause`);
     }
   });
-  await untilDisplayed(running, (now) => rowOf({ member: name }, now)?.paused === true);
+  await untilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === true);
   return `${name} is paused: its clients wait`;
 }
 
 /** Uses neither the journal nor its lock, so that nothing can block ending a pause. */
-async function resumeAll(running: Running): Promise<string> {
-  const name = nameOf(running.targets);
-  const access = await wayTo(running.means, 'pgbouncer', name);
+async function resumeAll(context: ActionRunContext): Promise<string> {
+  const name = nameOf(context.targets);
+  const access = await findMemberAccess(context.means, 'pgbouncer', name);
   let wasPaused = false;
-  for (const scope of scopesToResume(await readState(access))) wasPaused = (await resume(access, scope)) || wasPaused;
-  await untilDisplayed(running, (now) => rowOf({ member: name }, now)?.paused === false);
+  for (const scope of scopesToResume(await readPgbouncerStatus(access)))
+    wasPaused = (await resume(access, scope)) || wasPaused;
+  await untilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === false);
   return wasPaused ? `${name} goes on` : `${name} was not paused`;
 }
 
@@ -81,23 +82,23 @@ export const pgbouncerActions: readonly Action[] = [
     does: 'Lets what is under way end, then closes all connections to the database and keeps clients waiting.',
     danger: 'disrupts',
     unavailable: (target, seen) => (rowOf(target, seen)?.paused ? 'it is paused' : null),
-    async preview(given) {
-      const claim = claimOf(given);
-      if (claim === null) return refusal('its console does not answer');
-      const obstacle = pauseObstacle(claim);
-      if (obstacle !== null) return refusal(obstacle);
-      const clients = claim.pools.reduce((sum, pool) => sum + pool.clients, 0);
+    async preview(context) {
+      const status = statusOf(context);
+      if (status === null) return refusedPreview('its console does not answer');
+      const obstacle = pauseObstacle(status);
+      if (obstacle !== null) return refusedPreview(obstacle);
+      const clients = status.pools.reduce((sum, pool) => sum + pool.clients, 0);
       return previewOf({
         effects: [
           `Clients (${clients} now) stay connected and wait until it is resumed; those that wait too long get an error (query_wait_timeout).`,
           `The pause is rolled back if open transactions do not end within ${pauseTimeoutMs / 1_000} s.`,
-          ...(claim.isGlobalPauseUnknown
+          ...(status.isGlobalPauseUnknown
             ? [
-                `This version does not report a global pause, so its ${plural(claim.databases.length, 'listed database')} will be paused by name. A database that is first used later, through "*", is not paused.`,
+                `This version does not report a global pause, so its ${plural(status.databases.length, 'listed database')} will be paused by name. A database that is first used later, through "*", is not paused.`,
               ]
             : []),
         ],
-        literal: scopesToPause(claim).map((scope) => plain(commandFor('PAUSE', scope))),
+        literal: scopesToPause(status).map((scope) => sanitizeLine(commandFor('PAUSE', scope))),
         choices: [{ id: 'go', label: 'pause' }],
       });
     },
@@ -113,11 +114,13 @@ export const pgbouncerActions: readonly Action[] = [
       const row = rowOf(target, seen);
       return row?.paused === false && !row.isGlobalPauseUnknown ? 'it is not paused' : null;
     },
-    async preview(given) {
-      const claim = claimOf(given);
+    async preview(context) {
+      const status = statusOf(context);
       return previewOf({
         effects: ['Clients that wait go on.'],
-        literal: (claim === null ? [null] : scopesToResume(claim)).map((scope) => plain(commandFor('RESUME', scope))),
+        literal: (status === null ? [null] : scopesToResume(status)).map((scope) =>
+          sanitizeLine(commandFor('RESUME', scope)),
+        ),
         choices: [{ id: 'go', label: 'resume' }],
       });
     },
@@ -137,7 +140,7 @@ export const pgbouncerActions: readonly Action[] = [
         choices: [{ id: 'go', label: 'reconnect' }],
       }),
     async run({ means, targets }) {
-      await withConsole(await wayTo(means, 'pgbouncer', nameOf(targets)), (admin) => admin.run('RECONNECT'));
+      await withConsole(await findMemberAccess(means, 'pgbouncer', nameOf(targets)), (admin) => admin.run('RECONNECT'));
       return `${nameOf(targets)} makes its connections anew`;
     },
   },

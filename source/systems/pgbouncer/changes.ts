@@ -1,10 +1,17 @@
 import type { Difference } from '../../stack/differences.ts';
-import { pairs, tell } from '../kit/changes.ts';
+import { createDifference, pairRowsByName } from '../kit/changes.ts';
 import type { PgbouncerReport } from './rules.ts';
 
 /** Reports the members that were paused or resumed between two reports. */
 export const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly Difference[] =>
-  pairs(old.members, now.members).flatMap(({ was, is }) => {
+  pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
     if (was.paused === null || is.paused === null || was.paused === is.paused) return [];
-    return [tell('pgbouncer', is.paused ? 'bad' : 'good', `${is.name} ${is.paused ? 'paused' : 'resumed'}`, is.name)];
+    return [
+      createDifference(
+        'pgbouncer',
+        is.paused ? 'bad' : 'good',
+        `${is.name} ${is.paused ? 'paused' : 'resumed'}`,
+        is.name,
+      ),
+    ];
   });

@@ -25,7 +25,7 @@ export type PgbouncerDatabase = {
 /** `server_connect_timeout` and `server_login_retry`: how long a pool waits after a hung and a failed connection attempt. */
 export type ReconnectSettings = { readonly connectTimeoutMs: number; readonly loginRetryMs: number };
 
-export type PgbouncerClaim = {
+export type PgbouncerStatus = {
   /** Whether PgBouncer reports a global pause or suspension. */
   readonly paused: boolean;
   /** Set if this version does not report a global pause, so `paused` is unreliable. */
@@ -41,17 +41,23 @@ export type PgbouncerClaim = {
 /** The admin console is a virtual database that holds no user data. */
 export const consoleDatabase = 'pgbouncer';
 
-export type Answers = Readonly<Record<'databases' | 'pools' | 'servers', readonly Fields[]>> & {
+export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'servers', readonly Fields[]>> & {
   /** null if this version has no SHOW STATE. */
   readonly state: readonly Fields[] | null;
   readonly config?: readonly Fields[];
 };
 
 /** Parses SHOW results by column name, because the columns vary by version (pgbouncer.org/usage.html, "Show commands"). */
-export function parsePgbouncer({ databases, pools, servers, state, config = [] }: Answers): PgbouncerClaim {
-  const ours = (row: Fields) => row.database !== consoleDatabase;
-  const open = servers.filter((row) => ours(row) && textOf(row.addr) !== '');
-  const places = Map.groupBy(open, (row) => `${textOf(row.addr)}:${textOf(String(row.port ?? ''))}`);
+export function parsePgbouncer({
+  databases,
+  pools,
+  servers,
+  state,
+  config = [],
+}: PgbouncerShowResults): PgbouncerStatus {
+  const isUserDatabase = (row: Fields) => row.database !== consoleDatabase;
+  const open = servers.filter((row) => isUserDatabase(row) && textOf(row.addr) !== '');
+  const byAddress = Map.groupBy(open, (row) => `${textOf(row.addr)}:${textOf(String(row.port ?? ''))}`);
   const reconnect = reconnectSettings(config);
   return {
     paused: (state ?? []).some((row) => (row.key === 'paused' || row.key === 'suspended') && row.value === 'yes'),
@@ -66,7 +72,7 @@ export function parsePgbouncer({ databases, pools, servers, state, config = [] }
         disabled: numberOf(row.disabled) === 1,
         poolSize: numberOf(row.pool_size),
       })),
-    pools: pools.filter(ours).map((row) => ({
+    pools: pools.filter(isUserDatabase).map((row) => ({
       database: textOf(row.database),
       user: textOf(row.user),
       clients: numberOf(row.cl_active) + numberOf(row.cl_waiting),
@@ -78,7 +84,7 @@ export function parsePgbouncer({ databases, pools, servers, state, config = [] }
       ),
       ...(row.pool_mode === 'session' ? { sessionClients: numberOf(row.sv_active) } : {}),
     })),
-    open: Object.fromEntries([...places].map(([place, rows]) => [place, rows.length])),
+    open: Object.fromEntries([...byAddress].map(([address, rows]) => [address, rows.length])),
   };
 }
 

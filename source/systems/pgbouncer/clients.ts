@@ -1,19 +1,19 @@
-import { keepConnection, subjectOf } from '../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import { type Fields, numberOf, textOf } from '../kit/fields.ts';
-import type { Clients, Session } from '../kit/sessions.ts';
-import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import type { ClientQueries, Session } from '../kit/sessions.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import { consoleDatabase } from './claim.ts';
 
-export const clients: Clients = {
+export const clients: ClientQueries = {
   sessions({ member, endpoint, credentials }, deadlineMs) {
     const subject = subjectOf(member.name, endpoint);
-    return keepConnection({
+    return createPersistentProbe({
       subject,
       endpoint,
       deadlineMs,
       open: (to) => openPostgresClient(to, { credentials, database: consoleDatabase, pooled: true }),
       ask: async (client) => sessionsOf(await client.query<Fields>('show clients')),
-      explain: (error) => explainPostgres(error, subject),
+      explain: (error) => classifyPostgresError(error, subject),
     });
   },
 };
@@ -27,7 +27,7 @@ function sessionsOf(rows: readonly Fields[]): readonly Session[] {
   return rows
     .filter((row) => row.database !== consoleDatabase && row.application_name !== 'paws-top')
     .map((row) => {
-      const waits = textOf(row.state).startsWith('waiting');
+      const isWaiting = textOf(row.state).startsWith('waiting');
       return {
         id: String(row.id ?? row.ptr),
         user: textOf(row.user),
@@ -36,10 +36,10 @@ function sessionsOf(rows: readonly Fields[]): readonly Session[] {
         address: row.addr === 'unix' ? null : textOf(row.addr),
         port: numberOf(row.port),
         // PgBouncer calls every non-waiting client active. Only a client linked to a server is running a query.
-        state: waits || textOf(row.link) !== '' ? 'active' : 'idle',
+        state: isWaiting || textOf(row.link) !== '' ? 'active' : 'idle',
         sinceMs: now - timeOf(row.request_time),
         ageMs: Math.max(0, now - timeOf(row.connect_time) - 1_000),
-        waits: waits ? 'a free server' : null,
+        waits: isWaiting ? 'a free server' : null,
         blockedBy: [],
         query: '',
       };

@@ -1,16 +1,16 @@
 import { StackError } from '../../base/errors.ts';
 import type { Access, Endpoint } from '../../engine/types.ts';
-import { type Connection, subjectOf } from '../kit/connection.ts';
-import { withinDeadline } from '../kit/deadline.ts';
+import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
+import { withMemberTimeout } from '../kit/deadline.ts';
 import { failure, socketFailure } from '../kit/failures.ts';
 import { type Fields, textOf } from '../kit/fields.ts';
-import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
-import { consoleDatabase, type PgbouncerClaim, parsePgbouncer } from './claim.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './claim.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */
-export type AdminConsole = Connection & {
+export type AdminConsole = ProbeConnection & {
   run(command: string): Promise<readonly Fields[]>;
-  read(): Promise<PgbouncerClaim>;
+  read(): Promise<PgbouncerStatus>;
 };
 
 /** SHOW CONFIG has about a hundred rows and rarely changes. */
@@ -62,13 +62,16 @@ export async function withConsole<T>(
   if (signal?.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
   const admin = openConsole(access, access.endpoint);
   try {
-    return await withinDeadline(work(admin), timeoutMs, subject, signal);
+    return await withMemberTimeout(work(admin), timeoutMs, subject, signal);
   } catch (error) {
-    throw error instanceof StackError ? error : (explainPostgres(error, subject) ?? socketFailure(subject, error));
+    throw error instanceof StackError
+      ? error
+      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
   } finally {
     admin.close();
   }
 }
 
 /** Reads the pooler's current status. @throws StackError */
-export const readState = (access: Access): Promise<PgbouncerClaim> => withConsole(access, (admin) => admin.read());
+export const readPgbouncerStatus = (access: Access): Promise<PgbouncerStatus> =>
+  withConsole(access, (admin) => admin.read());

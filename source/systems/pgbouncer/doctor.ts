@@ -1,12 +1,12 @@
 import { duration } from '../../base/format.ts';
 import type { Check } from '../kit/check.ts';
-import { claimsOf } from '../kit/facts-seen.ts';
+import { probeResultsOf } from '../kit/facts-seen.ts';
 import type { Examination } from '../system.ts';
 
 const docs = 'https://www.pgbouncer.org/config.html';
 
 /** PostgreSQL's default for superuser_reserved_connections. */
-const reserved = 3;
+const reservedConnections = 3;
 
 /** A switchover takes less than this, so a longer reconnect delay would cause most of the downtime. */
 const maxReconnectMs = 5_000;
@@ -20,14 +20,16 @@ const checks: readonly Check[] = [
     mend: 'Lower default_pool_size or set max_db_connections, or raise max_connections.',
     source: `${docs}#default_pool_size`,
     find(facts) {
-      const most = facts.seen?.report.patroni?.members.flatMap(({ postgres }) => postgres.maxConnections ?? [])[0];
-      if (most === undefined) return [];
-      return claimsOf(facts, 'pgbouncer').flatMap(({ member, claim: { databases, pools } }) => {
+      const maxConnections = facts.seen?.report.patroni?.members.flatMap(
+        ({ postgres }) => postgres.maxConnections ?? [],
+      )[0];
+      if (maxConnections === undefined) return [];
+      return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, claim: { databases, pools } }) => {
         const sizeOf = (database: string) => databases.find((one) => one.name === database)?.poolSize ?? 0;
         // There is one pool per user and database.
         const wanted = pools.reduce((sum, { database }) => sum + sizeOf(database), 0);
-        if (wanted <= most - reserved) return [];
-        const text = `its ${pools.length} pools may open ${wanted} connections, and the database takes ${most}, ${reserved} of them for superusers`;
+        if (wanted <= maxConnections - reservedConnections) return [];
+        const text = `its ${pools.length} pools may open ${wanted} connections, and the database takes ${maxConnections}, ${reservedConnections} of them for superusers`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW POOLS and SHOW DATABASES' }];
       });
     },
@@ -41,7 +43,7 @@ const checks: readonly Check[] = [
     source: `${docs}#server_connect_timeout; tried with PgBouncer 1.24 before HAProxy 3.0`,
     find(facts) {
       if (!facts.seen?.snapshot.patroni?.length) return [];
-      return claimsOf(facts, 'pgbouncer').flatMap(({ member, claim: { reconnect } }) => {
+      return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, claim: { reconnect } }) => {
         if (reconnect === undefined) return [];
         // A value of 0 disables the timeout (src/janitor.c, pool_server_maint).
         const slow = Object.entries({

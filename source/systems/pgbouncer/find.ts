@@ -1,16 +1,16 @@
-import { absolute, textAt } from '../find/config.ts';
-import { type Finding, nobody } from '../find/finding.ts';
-import { wholeNumber } from '../find/ports.ts';
+import { onlyAbsolutePath, textAt } from '../find/config.ts';
+import { type Discovery, noCredentials } from '../find/finding.ts';
+import { parsePlainPort } from '../find/ports.ts';
 import { loginsOf } from './logins.ts';
 
-export const pgbouncerFinding: Finding = {
+export const pgbouncerDiscovery: Discovery = {
   runs: ({ program }) => program === 'pgbouncer',
   words: ['pgbouncer'],
   ports: [6432],
 
   async file({ args }, read) {
-    const named = args.filter((word) => word.endsWith('.ini')).flatMap(absolute);
-    return (await import('./configuration.ts')).loadConfiguration(named.length > 0 ? named : usual, read);
+    const named = args.filter((arg) => arg.endsWith('.ini')).flatMap(onlyAbsolutePath);
+    return (await import('./configuration.ts')).loadConfiguration(named.length > 0 ? named : defaultConfigPaths, read);
   },
   names: () => [],
   port: 6432,
@@ -28,14 +28,14 @@ export const pgbouncerFinding: Finding = {
     // Prefer admin users, because they have more privileges.
     const [login] = named.flatMap((name) => logins.filter(({ username }) => username === name));
     return {
-      port: wholeNumber(String(file?.listen_port ?? env.LISTEN_PORT ?? env.PGBOUNCER_PORT ?? '')),
+      port: parsePlainPort(String(file?.listen_port ?? env.LISTEN_PORT ?? env.PGBOUNCER_PORT ?? '')),
       tls: false,
-      credentials: login ?? { ...nobody, username: named.find(Boolean) ?? null },
+      credentials: login ?? { ...noCredentials, username: named.find(Boolean) ?? null },
     };
   },
 };
 
-const usual = [
+const defaultConfigPaths = [
   '/etc/pgbouncer/pgbouncer.ini',
   '/opt/bitnami/pgbouncer/conf/pgbouncer.ini',
   '/bitnami/pgbouncer/conf/pgbouncer.ini',

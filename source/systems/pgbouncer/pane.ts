@@ -1,8 +1,8 @@
 import { count, duration } from '../../base/format.ts';
-import { keep } from '../../text/filter.ts';
+import { applyFilter } from '../../text/filter.ts';
 import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { latencyColumn, memberColumn, memberTable, type SystemPane } from '../kit/pane.ts';
 import type { PgbouncerRow } from './rules.ts';
 
@@ -13,7 +13,7 @@ export const pgbouncerPane: SystemPane = {
   present: (report) => report.pgbouncer != null,
   content(view, options) {
     const members = view.report.pgbouncer?.members ?? [];
-    const rows = keep(options.filter, members, (row) => `${row.name} ${row.to.join(' ')} ${row.container}`);
+    const rows = applyFilter(options.filter, members, (row) => `${row.name} ${row.to.join(' ')} ${row.container}`);
     return {
       level: view.report.pgbouncer?.verdict ?? 'ok',
       facts: members.some(({ paused }) => paused) ? [span('paused', 'bad')] : [],
@@ -23,7 +23,7 @@ export const pgbouncerPane: SystemPane = {
   },
 };
 
-const figure = (
+const metricColumn = (
   id: string,
   title: string,
   keepAt: number,
@@ -38,10 +38,10 @@ const columns: readonly Column<PgbouncerRow>[] = [
   memberColumn(() => false),
   {
     ...{ id: 'to', title: 'CONNECTED TO', kind: 'identity', width: 12, grows: { by: 'content', max: 30 }, keep: 80 },
-    cell: (row) => clean(row.to.join(' ')) || '–',
+    cell: (row) => sanitizeText(row.to.join(' ')) || '–',
     sort: (row) => row.to.join(' '),
   },
-  figure('clients', 'CLIENTS', 70, ({ clients }) => clients),
+  metricColumn('clients', 'CLIENTS', 70, ({ clients }) => clients),
   {
     ...{ id: 'waiting', title: 'WAIT', kind: 'figure', width: 4, keep: 90 },
     cell: ({ waiting }) => (waiting ? span(count(waiting), 'warning') : count(waiting)),
@@ -52,6 +52,6 @@ const columns: readonly Column<PgbouncerRow>[] = [
     cell: ({ waitedMs }) => (waitedMs ? duration(waitedMs) : '–'),
     sort: ({ waitedMs }) => waitedMs,
   },
-  figure('servers', 'SERVERS', 60, ({ servers }) => servers),
+  metricColumn('servers', 'SERVERS', 60, ({ servers }) => servers),
   latencyColumn(),
 ];

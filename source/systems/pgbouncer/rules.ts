@@ -1,12 +1,12 @@
-import { duration, list, plain, plural } from '../../base/format.ts';
-import { worst } from '../../base/levels.ts';
-import { because, memberReasons } from '../../base/member-reasons.ts';
+import { duration, list, plural, sanitizeLine } from '../../base/format.ts';
+import { worstLevelOf } from '../../base/levels.ts';
+import { createReason, memberReasons } from '../../base/member-reasons.ts';
 import { memberAt } from '../../base/members.ts';
-import { type Present, rowReading, seeAll } from '../../base/presence.ts';
+import { type MemberWithPresence, rowReading, withPresence } from '../../base/presence.ts';
 import type { Level, PatroniReport, Reason, RowReading } from '../../stack/report.ts';
-import type { Probed, Snapshot } from '../../stack/snapshot.ts';
-import type { Below } from '../system.ts';
-import type { PgbouncerClaim } from './claim.ts';
+import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import type { DependencyAssessments } from '../system.ts';
+import type { PgbouncerStatus } from './claim.ts';
 
 export type PgbouncerRow = RowReading & {
   readonly paused: boolean | null;
@@ -23,7 +23,7 @@ export type PgbouncerRow = RowReading & {
 
 export type PgbouncerReport = { readonly verdict: Level; readonly members: readonly PgbouncerRow[] };
 
-type Node = Present<Probed<PgbouncerClaim>>;
+type PgbouncerNode = MemberWithPresence<ProbedMember<PgbouncerStatus>>;
 
 /** Shorter client waits are normal for a working pool. */
 const longWaitMs = 1_000;
@@ -31,31 +31,32 @@ const longWaitMs = 1_000;
 /** Returns null if the stack has no PgBouncer. */
 export function assessPgbouncer(
   snapshot: Snapshot,
-  below: Below,
+  below: DependencyAssessments,
 ): { readonly report: PgbouncerReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.pgbouncer?.length) return null;
-  const nodes = seeAll(snapshot.pgbouncer, snapshot);
+  const nodes = withPresence(snapshot.pgbouncer, snapshot);
   const reasons = [
     ...memberReasons(nodes, { system: 'pgbouncer', role: () => null, unknown: false, canLose: null }),
     ...nodes.flatMap(poolReasons),
-    ...oldLeader(nodes, snapshot.patroni ?? [], [below.patroni?.report, ...(below.patroni?.others ?? [])]),
+    ...staleLeaderReasons(nodes, snapshot.patroni ?? [], [below.patroni?.report, ...(below.patroni?.others ?? [])]),
   ];
-  return { report: { verdict: worst(reasons), members: nodes.map((node) => rowOf(node, snapshot)) }, reasons };
+  return { report: { verdict: worstLevelOf(reasons), members: nodes.map((node) => rowOf(node, snapshot)) }, reasons };
 }
 
-const claimOf = (node: Node): PgbouncerClaim | null => (node.presence === 'current' ? node.claim : null);
+const currentStatusOf = (node: PgbouncerNode): PgbouncerStatus | null =>
+  node.presence === 'current' ? node.claim : null;
 
-function poolReasons(node: Node): readonly Reason[] {
-  const claim = claimOf(node);
+function poolReasons(node: PgbouncerNode): readonly Reason[] {
+  const claim = currentStatusOf(node);
   if (claim === null) return [];
-  const say = (level: Level, text: string) => because('pgbouncer', level, node.name, `${node.name} ${text}`);
-  if (claim.paused) return [say('down', 'is paused: its clients wait until it is resumed')];
-  const names = (databases: PgbouncerClaim['databases']) => list(databases.map(({ name }) => plain(name)));
+  const reasonFor = (level: Level, text: string) => createReason('pgbouncer', level, node.name, `${node.name} ${text}`);
+  if (claim.paused) return [reasonFor('down', 'is paused: its clients wait until it is resumed')];
+  const names = (databases: PgbouncerStatus['databases']) => list(databases.map(({ name }) => sanitizeLine(name)));
   const [paused, disabled] = [
     claim.databases.filter((one) => one.paused),
     claim.databases.filter((one) => one.disabled),
   ];
-  const late = claim.pools.filter(
+  const stalledPools = claim.pools.filter(
     ({ database, waiting, waitedMs }) =>
       waiting > 0 && waitedMs >= longWaitMs && !paused.some(({ name }) => name === database),
   );
@@ -64,13 +65,13 @@ function poolReasons(node: Node): readonly Reason[] {
   const hint = mayBePaused ? '; it may be paused, which this version does not report: try Resume' : '';
   return [
     ...(paused.length > 0
-      ? [say('down', `holds back the clients of ${names(paused)}, which is paused, until it is resumed`)]
+      ? [reasonFor('down', `holds back the clients of ${names(paused)}, which is paused, until it is resumed`)]
       : []),
-    ...(disabled.length > 0 ? [say('degraded', `takes no new clients for ${names(disabled)}: disabled`)] : []),
-    ...late.map(({ database, user, waiting, waitedMs }) =>
-      say(
+    ...(disabled.length > 0 ? [reasonFor('degraded', `takes no new clients for ${names(disabled)}: disabled`)] : []),
+    ...stalledPools.map(({ database, user, waiting, waitedMs }) =>
+      reasonFor(
         'degraded',
-        `has ${plural(waiting, 'client')} waiting for a connection to ${plain(database)} as ${plain(user)}, the first for ${duration(waitedMs)}${hint}`,
+        `has ${plural(waiting, 'client')} waiting for a connection to ${sanitizeLine(database)} as ${sanitizeLine(user)}, the first for ${duration(waitedMs)}${hint}`,
       ),
     ),
   ];
@@ -80,14 +81,14 @@ function poolReasons(node: Node): readonly Reason[] {
  * Reports poolers that are connected to Patroni members while no pooler is connected to the leader. Poolers are judged
  * together, because a per-node pooler or a read pool may rightly connect only to replicas.
  */
-function oldLeader(
-  nodes: readonly Node[],
+function staleLeaderReasons(
+  nodes: readonly PgbouncerNode[],
   databases: NonNullable<Snapshot['patroni']>,
   clusters: readonly (PatroniReport | undefined)[],
 ): readonly Reason[] {
   const leaders = clusters.flatMap((cluster) => cluster?.leader ?? []);
   const open = nodes.flatMap((node) => {
-    const to = Object.entries(claimOf(node)?.open ?? {});
+    const to = Object.entries(currentStatusOf(node)?.open ?? {});
     return to.flatMap(([place, count]) => {
       const member = memberAt(databases, place)?.name;
       return member === undefined ? [] : [{ node, member, count }];
@@ -96,12 +97,12 @@ function oldLeader(
   if (leaders.length === 0 || open.some(({ member }) => leaders.includes(member))) return [];
   return open.map(({ node, member, count }) => {
     const text = `${node.name} has ${plural(count, 'connection')} to ${member} and none to ${list(leaders)}, which leads`;
-    return because('pgbouncer', 'degraded', node.name, text);
+    return createReason('pgbouncer', 'degraded', node.name, text);
   });
 }
 
-function rowOf(node: Node, snapshot: Snapshot): PgbouncerRow {
-  const claim = claimOf(node);
+function rowOf(node: PgbouncerNode, snapshot: Snapshot): PgbouncerRow {
+  const claim = currentStatusOf(node);
   const sum = (field: 'clients' | 'waiting' | 'servers') =>
     claim === null ? null : claim.pools.reduce((all, pool) => all + pool[field], 0);
   const patroni = snapshot.patroni ?? [];

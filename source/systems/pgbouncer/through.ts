@@ -1,15 +1,15 @@
 import { StackError, toProblem } from '../../base/errors.ts';
-import { plain } from '../../base/format.ts';
+import { sanitizeLine } from '../../base/format.ts';
 import type { Access, Credentials } from '../../engine/types.ts';
-import { memberConfig, unlessTold } from '../find/config.ts';
-import { withinDeadline } from '../kit/deadline.ts';
+import { fallbackOnStackError, memberConfig } from '../find/config.ts';
+import { withMemberTimeout } from '../kit/deadline.ts';
 import { socketFailure } from '../kit/failures.ts';
-import { explainPostgres, openPostgresClient } from '../patroni/ask/postgres-client.ts';
-import type { Asked } from '../system.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import type { RunningMember } from '../system.ts';
 import { consoleDatabase } from './claim.ts';
 import type { PgbouncerFile } from './configuration.ts';
-import { readState } from './console.ts';
-import { pgbouncerFinding } from './find.ts';
+import { readPgbouncerStatus } from './console.ts';
+import { pgbouncerDiscovery } from './find.ts';
 import { loginsOf } from './logins.ts';
 
 type Postgres = NonNullable<Access['postgres']>;
@@ -23,11 +23,16 @@ const maxLogins = 4;
 const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::text as id where not pg_is_in_recovery()';
 
 /** Finds a database and login that reach the primary through each pooler. @throws StackError if no pooler has any */
-export async function waysThrough(proxies: readonly Asked[], direct: readonly Access[]): Promise<readonly Access[]> {
+export async function findPooledRoutes(
+  proxies: readonly RunningMember[],
+  direct: readonly Access[],
+): Promise<readonly Access[]> {
   const servers = direct.flatMap(({ postgres }) => postgres ?? []);
   const [first] = servers;
   if (first === undefined || proxies.length === 0) return [];
-  const ids = await Promise.all(servers.map((server) => primaryId(server, 'PostgreSQL').catch(unlessTold(null))));
+  const ids = await Promise.all(
+    servers.map((server) => primaryId(server, 'PostgreSQL').catch(fallbackOnStackError(null))),
+  );
   const primaries = ids.filter((id) => id !== null);
   const results = await Promise.all(proxies.map((proxy) => findRoute(proxy, first, primaries)));
   const found = results.filter((result) => typeof result !== 'string');
@@ -36,7 +41,11 @@ export async function waysThrough(proxies: readonly Asked[], direct: readonly Ac
 }
 
 /** Returns the first database and login that reach the primary, or a message explaining why none does. */
-async function findRoute(proxy: Asked, direct: Postgres, primaries: readonly string[]): Promise<Access | string> {
+async function findRoute(
+  proxy: RunningMember,
+  direct: Postgres,
+  primaries: readonly string[],
+): Promise<Access | string> {
   const { access } = proxy;
   const { databases, logins } = await candidatesOf(proxy, direct);
   const reasons = new Map<string, string>();
@@ -58,18 +67,18 @@ async function findRoute(proxy: Asked, direct: Postgres, primaries: readonly str
       }
     }
   }
-  const tried = [...reasons].map(([database, reason]) => `${plain(database)}: ${reason}`).join('; ');
+  const tried = [...reasons].map(([database, reason]) => `${sanitizeLine(database)}: ${reason}`).join('; ');
   return `no database of ${access.member.name} leads to the primary with a known login (${tried})`;
 }
 
 /** Databases and logins, likeliest first. Only names in [databases] work, unless it has `*` (pgbouncer.org/config.html). */
-async function candidatesOf({ engine, details, access }: Asked, direct: Postgres) {
-  const [config, claim] = await Promise.all([
-    memberConfig(engine, details, pgbouncerFinding).catch(unlessTold(null)),
-    readState(access).catch(unlessTold(null)),
+async function candidatesOf({ engine, details, access }: RunningMember, direct: Postgres) {
+  const [config, poolerStatus] = await Promise.all([
+    memberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)),
+    readPgbouncerStatus(access).catch(fallbackOnStackError(null)),
   ]);
   const file = (config?.file ?? {}) as Partial<PgbouncerFile>;
-  const listed = [...(claim?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
+  const listed = [...(poolerStatus?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
   const isServed = listed.includes('*') || listed.includes(direct.database);
   const databases = isServed ? [direct.database, ...listed] : [...listed, direct.database];
   const known = [access.credentials, ...(config === null ? [] : loginsOf(config))].filter(
@@ -90,10 +99,12 @@ async function primaryId(postgres: Postgres, subject: string): Promise<string | 
     throw new StackError('unreachable', `${subject} has no published port and no address`);
   const client = openPostgresClient(postgres.endpoint, postgres);
   try {
-    const [row] = await withinDeadline(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
+    const [row] = await withMemberTimeout(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
     return row?.id ?? null;
   } catch (error) {
-    throw error instanceof StackError ? error : (explainPostgres(error, subject) ?? socketFailure(subject, error));
+    throw error instanceof StackError
+      ? error
+      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
   } finally {
     client.close();
   }

@@ -1,16 +1,17 @@
-import { memberAt, mostNamed } from '../../base/members.ts';
+import { memberAt, mostFrequent } from '../../base/members.ts';
 import type { SentinelMaster } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { beatsAmong, type Cluster, firstOf } from '../kit/clusters.ts';
-import { redisSets } from './sets.ts';
+import { type Cluster, firstSortedName, heartbeatForMembers } from '../kit/clusters.ts';
+import { redisReplicationSets } from './sets.ts';
 
 /**
  * Splits the snapshot by master: each cluster gets its servers and its Sentinels' data for that master only. Unassigned
  * servers join the first cluster; unassigned Sentinels join the first cluster that has Sentinels.
  */
 export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
-  const sets = redisSets(snapshot);
-  if (sets.length < 2) return [{ name: calledBy(snapshot.sentinel ?? []) ?? firstOf(sets.flat()), snapshot }];
+  const sets = redisReplicationSets(snapshot);
+  if (sets.length < 2)
+    return [{ name: majorityMasterName(snapshot.sentinel ?? []) ?? firstSortedName(sets.flat()), snapshot }];
   const nodes = snapshot.redis ?? [];
   const placed = sets.flat();
   const sentinels = (snapshot.sentinel ?? []).map((node) => {
@@ -18,25 +19,25 @@ export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
     return { node, watched: sets.map((names) => masters.filter((master) => isAmong(nodes, names, master))) };
   });
   const isIdle = ({ watched }: (typeof sentinels)[number]) => watched.flat().length === 0;
-  const guarded = sets.findIndex((_, index) => sentinels.some(({ watched }) => watched[index]?.length));
+  const firstMonitoredIndex = sets.findIndex((_, index) => sentinels.some(({ watched }) => watched[index]?.length));
   const clusters = sets.map((names, index) => {
     const own = sentinels.filter(
-      (one) => one.watched[index]?.length || (isIdle(one) && index === Math.max(0, guarded)),
+      (one) => one.watched[index]?.length || (isIdle(one) && index === Math.max(0, firstMonitoredIndex)),
     );
     const sentinel = own.map(({ node, watched }) => {
       const { value } = node.reading;
       return { ...node, reading: { ...node.reading, value: value && { ...value, masters: watched[index] ?? [] } } };
     });
-    const first = firstOf(names);
+    const first = firstSortedName(names);
     const redis = nodes.filter(({ name }) => names.includes(name) || (index === 0 && !placed.includes(name)));
     return {
       first,
-      name: calledBy(sentinel) ?? first,
+      name: majorityMasterName(sentinel) ?? first,
       snapshot: {
         ...snapshot,
         redis,
         sentinel: sentinel.length === 0 ? null : sentinel,
-        ...beatsAmong(snapshot, 'redis', redis),
+        ...heartbeatForMembers(snapshot, 'redis', redis),
       },
     };
   });
@@ -48,8 +49,8 @@ export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
   }));
 }
 
-const calledBy = (sentinels: NonNullable<Snapshot['sentinel']>): string | undefined =>
-  mostNamed(sentinels.flatMap(({ reading }) => reading.value?.masters.map(({ name }) => name) ?? []))?.value;
+const majorityMasterName = (sentinels: NonNullable<Snapshot['sentinel']>): string | undefined =>
+  mostFrequent(sentinels.flatMap(({ reading }) => reading.value?.masters.map(({ name }) => name) ?? []))?.value;
 
 const isAmong = (
   nodes: NonNullable<Snapshot['redis']>,

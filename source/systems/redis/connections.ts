@@ -1,60 +1,60 @@
 import type { Access, Credentials } from '../../engine/types.ts';
 import {
-  connection,
+  buildConnectionString,
+  type ConnectionStringsBuilder,
+  connectionsOfSystem,
   credentialsOf,
   detailsOf,
   hostPort,
-  insideOf,
-  type Password,
-  type Place,
+  localAddressesOf,
+  type MemberAddress,
+  type MemberConnections,
+  networkAddressesOf,
+  type PasswordFormatter,
   passwordLiteral,
   percentEncoded,
   portInside,
   quoted,
-  reachable,
-  type Strings,
-  type Ways,
-  waysTo,
 } from '../kit/connection-parts.ts';
-import type { Connection } from '../kit/console-types.ts';
+import type { ConnectionString } from '../kit/console-types.ts';
 
 /** Builds connection strings for Redis and for its Sentinels, which clients use to find the master. */
-export const redisConnections: Strings = (ways, report) => {
+export const redisConnections: ConnectionStringsBuilder = (memberConnections, report) => {
   // Exclude standalone servers, which have their own clients and their own password.
   const { members: rows = [], master = null } = report?.redis ?? {};
   const others = rows.filter(({ name, replicated }) => !replicated && name !== master).map(({ name }) => name);
-  const members = waysTo('redis', ways).filter(({ member }) => !others.includes(member.name));
-  const sentinels = waysTo('sentinel', ways);
-  const nodes = reachable(members);
+  const members = connectionsOfSystem('redis', memberConnections).filter(({ member }) => !others.includes(member.name));
+  const sentinels = connectionsOfSystem('sentinel', memberConnections);
+  const nodes = localAddressesOf(members);
   const masterName = report?.redis?.masterName ?? null;
   return {
-    here: fromHere({
+    here: hostConnections({
       nodes,
-      sentinels: reachable(sentinels),
+      sentinels: localAddressesOf(sentinels),
       masterName,
       master,
       credentials: { node: credentialsOf(members), sentinel: credentialsOf(sentinels) },
       tls: { node: members.some(isSecured), sentinel: sentinels.some(isSecured) },
-      mapped: mappedTo(nodes, ways),
+      mapped: mappedTo(nodes, memberConnections),
     }),
-    inside: fromInside({ sentinels: insideOf(sentinels, ways, 26_379), masterName }),
+    inside: networkConnections({ sentinels: networkAddressesOf(sentinels, memberConnections, 26_379), masterName }),
   };
 };
 
 const isSecured = ({ tls }: Access): boolean => tls !== false;
 
-const mappedTo = (nodes: readonly Place[], ways: Ways): Redis['mapped'] =>
+const mappedTo = (nodes: readonly MemberAddress[], memberConnections: MemberConnections): RedisSetup['mapped'] =>
   nodes.flatMap((place) => {
-    const member = waysTo('redis', ways).find((one) => one.member.name === place.name);
-    const details = member && detailsOf(member, ways);
+    const member = connectionsOfSystem('redis', memberConnections).find((one) => one.member.name === place.name);
+    const details = member && detailsOf(member, memberConnections);
     const address = details?.networks.find((network) => network.address !== null)?.address;
     if (member === undefined || details === undefined || address == null || address === place.host) return [];
     return [{ inside: hostPort({ host: address, port: portInside(member.endpoint, details, 6_379) }), place }];
   });
 
-type Redis = {
-  readonly nodes: readonly Place[];
-  readonly sentinels: readonly Place[];
+type RedisSetup = {
+  readonly nodes: readonly MemberAddress[];
+  readonly sentinels: readonly MemberAddress[];
   /** The master's name in Sentinel; null if unknown. */
   readonly masterName: string | null;
   /** Name of the member that is master; null if there is no master or it is unknown. */
@@ -62,7 +62,7 @@ type Redis = {
   readonly credentials: { readonly node: Credentials; readonly sentinel: Credentials };
   readonly tls: { readonly node: boolean; readonly sentinel: boolean };
   /** Maps node addresses announced by the Sentinels to addresses reachable from this machine; empty if they are equal. */
-  readonly mapped: readonly { readonly inside: string; readonly place: Place }[];
+  readonly mapped: readonly { readonly inside: string; readonly place: MemberAddress }[];
 };
 
 const insideOnly =
@@ -72,12 +72,12 @@ const insideOnly =
  * Connections for clients on this machine. Sentinel has no standard URL, so each library gets its own snippet: ioredis
  * (README, "Sentinel" and "NAT Mapping"), redis-py (redis.sentinel.Sentinel), Spring (spring.data.redis.sentinel.*).
  */
-function fromHere(redis: Redis): readonly Connection[] {
+function hostConnections(redis: RedisSetup): readonly ConnectionString[] {
   const master = redis.nodes.filter(({ name }) => name === redis.master);
   return [
-    ...bySentinels(redis),
+    ...sentinelConnections(redis),
     ...master.map((place) =>
-      connection(
+      buildConnectionString(
         `the Redis master now, ${place.name}`,
         ['redis-cli', 'ioredis', 'redis-py'],
         (password) => urlOf(redis, place, password),
@@ -88,25 +88,25 @@ function fromHere(redis: Redis): readonly Connection[] {
 }
 
 /** Uses the user `default` (Redis 6+): redis-cli sends the empty user of `redis://:PASSWORD@`, which Redis refuses. */
-function urlOf({ credentials: { node }, tls }: Redis, place: Place, password: Password): string {
+function urlOf({ credentials: { node }, tls }: RedisSetup, place: MemberAddress, password: PasswordFormatter): string {
   const isOpen = node.username === null && node.password === null;
   const login = isOpen ? '' : `${percentEncoded(node.username ?? 'default')}:${password(node.password)}@`;
   return `redis${tls.node ? 's' : ''}://${login}${hostPort(place)}/0`;
 }
 
-const withTlsNote = ({ tls }: Redis, note: string): string =>
+const withTlsNote = ({ tls }: RedisSetup, note: string): string =>
   tls.node || tls.sentinel ? `${note} Add your CA and a client certificate if the server requires them.` : note;
 
-type Monitored = Redis & { readonly masterName: string };
+type Monitored = RedisSetup & { readonly masterName: string };
 
-function bySentinels(redis: Redis): readonly Connection[] {
+function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
   const { sentinels, masterName, mapped } = redis;
   if (sentinels.length === 0 || masterName === null) return [];
   const monitored = { ...redis, masterName };
   const noted = (always: string, ifMapped: string): string =>
     withTlsNote(redis, mapped.length === 0 ? always : `${always} ${ifMapped}`);
   return [
-    connection(
+    buildConnectionString(
       'ioredis, by Sentinel',
       ['ioredis'],
       (password) => ioredisSnippet(monitored, password),
@@ -115,13 +115,13 @@ function bySentinels(redis: Redis): readonly Connection[] {
         'natMap has the published ports in place of the addresses that the Sentinels name.',
       ),
     ),
-    connection(
+    buildConnectionString(
       'redis-py, by Sentinel',
       ['redis-py'],
       (password) => redisPySnippet(monitored, password),
       noted('Import Sentinel from redis.sentinel.', insideOnly),
     ),
-    connection(
+    buildConnectionString(
       'Spring, by Sentinel',
       ['Spring Boot 3'],
       (password) => springProperties(monitored, password),
@@ -138,9 +138,9 @@ const optional = (value: string | null, encode = quoted): string => (value === n
 
 function ioredisSnippet(
   { sentinels, masterName, credentials: { node, sentinel }, mapped, tls }: Monitored,
-  password: Password,
+  password: PasswordFormatter,
 ): string {
-  const address = ({ host, port }: Place): string => `{ host: ${quoted(host)}, port: ${port} }`;
+  const address = ({ host, port }: MemberAddress): string => `{ host: ${quoted(host)}, port: ${port} }`;
   const nat = mapped.map(({ inside, place }) => `${quoted(inside)}: ${address(place)}`);
   const options = [
     `sentinels: [${sentinels.map(address).join(', ')}]`,
@@ -159,7 +159,7 @@ function ioredisSnippet(
 
 function redisPySnippet(
   { sentinels, masterName, credentials: { node, sentinel }, tls }: Monitored,
-  password: Password,
+  password: PasswordFormatter,
 ): string {
   // Where sentinel_kwargs is given, the Sentinels do not inherit socket_timeout (redis/sentinel.py, Sentinel.__init__).
   const ofSentinels = [
@@ -181,32 +181,35 @@ function redisPySnippet(
 
 const springProperties = (
   { sentinels, masterName, credentials: { node, sentinel }, tls }: Monitored,
-  password: Password,
+  password: PasswordFormatter,
 ): string =>
   [
-    `sentinel.master=${property(masterName)}`,
+    `sentinel.master=${escapeProperty(masterName)}`,
     `sentinel.nodes=${sentinels.map(hostPort).join(',')}`,
-    ...field('sentinel.username=', optional(sentinel.username, property)),
-    ...field('sentinel.password=', password(sentinel.password, property)),
-    ...field('username=', optional(node.username, property)),
-    ...field('password=', password(node.password, property)),
+    ...field('sentinel.username=', optional(sentinel.username, escapeProperty)),
+    ...field('sentinel.password=', password(sentinel.password, escapeProperty)),
+    ...field('username=', optional(node.username, escapeProperty)),
+    ...field('password=', password(node.password, escapeProperty)),
     ...(tls.node ? ['ssl.enabled=true'] : []),
   ]
     .map((line) => `spring.data.redis.${line}`)
     .join('\n');
 
 /** Escapes a .properties value: the file is read as ISO 8859-1 and leading spaces are dropped (java.util.Properties.load). */
-const property = (text: string): string =>
+const escapeProperty = (text: string): string =>
   text
     .replaceAll('\\', '\\\\')
     .replace(/^ |[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** Connections for clients in containers on the stack's network. */
-const fromInside = ({ sentinels, masterName }: Pick<Redis, 'sentinels' | 'masterName'>): readonly Connection[] =>
+const networkConnections = ({
+  sentinels,
+  masterName,
+}: Pick<RedisSetup, 'sentinels' | 'masterName'>): readonly ConnectionString[] =>
   sentinels.length === 0 || masterName === null
     ? []
     : [
-        connection(
+        buildConnectionString(
           'in its network: Sentinels',
           ['Spring Boot 3'],
           () => sentinels.map(hostPort).join(','),

@@ -2,13 +2,13 @@ import type { SystemConsole } from '../kit/actions/console.ts';
 import { portInside } from '../kit/connection-parts.ts';
 
 /** The interactive console for a Redis server or Sentinel. `usual` is the port that its image listens on by default. */
-export const redisConsole = (usual: number): SystemConsole => ({
+export const redisConsole = (defaultPort: number): SystemConsole => ({
   clients: ['redis-cli', 'valkey-cli', 'keydb-cli'],
   command: ({ access: { endpoint, credentials, tls }, details, client }) => ({
     argv: [
       client,
       '-p',
-      String(portInside(endpoint, details, usual)),
+      String(portInside(endpoint, details, defaultPort)),
       ...(tls ? ['--tls', '--insecure'] : []),
       ...(typeof tls === 'object' ? ['--cert', tls.files.cert, '--key', tls.files.key] : []),
       ...(credentials.username === null ? [] : ['--user', credentials.username]),

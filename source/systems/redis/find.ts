@@ -1,7 +1,7 @@
-import { option } from '../find/command.ts';
-import { absolute, firstOf, type MemberConfig, textAt } from '../find/config.ts';
-import { type Door, type Finding, nobody } from '../find/finding.ts';
-import { wholeNumber, withPort } from '../find/ports.ts';
+import { optionValue } from '../find/command.ts';
+import { type MemberConfig, onlyAbsolutePath, readFirstExisting, textAt } from '../find/config.ts';
+import { type Discovery, type ListenConfig, noCredentials } from '../find/finding.ts';
+import { parsePlainPort, withPort } from '../find/ports.ts';
 
 const server = /^(redis|valkey|keydb)-server$/;
 
@@ -9,25 +9,25 @@ const server = /^(redis|valkey|keydb)-server$/;
 const isSentinel = (args: readonly string[]): boolean => args.includes('--sentinel') || args.includes('[sentinel]');
 
 /** Detects a Redis that is private to its container from the address in its process title (`redis-server 127.0.0.1:6379`). */
-function isInner({ args: [title = ''], listening = [] }: MemberConfig): boolean {
+function isContainerPrivate({ args: [title = ''], listening = [] }: MemberConfig): boolean {
   const [, port] = /^(?:127\.[\d.]+|unixsocket):(.*)$/.exec(title) ?? [];
   return port !== undefined && listening.length > 0 && !listening.includes(Number(port));
 }
 
-export const redisFinding: Finding = {
+export const redisDiscovery: Discovery = {
   runs: ({ program, args }) => server.test(program) && !isSentinel(args),
   words: ['redis', 'valkey', 'keydb'],
   ports: [6379],
 
   file: (given, read) =>
-    redisConf(given, read, {
+    readRedisConf(given, read, {
       settledBy: ['REDIS_PASSWORD', 'VALKEY_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
       usual: ['/data/redis.conf', '/usr/local/etc/redis/redis.conf', '/etc/redis/redis.conf', '/etc/redis.conf'],
     }),
   names({ args, env, file }) {
-    const told = (name: string) => option(args, name) ?? textAt(file, name);
-    const host = told('replica-announce-ip') ?? told('slave-announce-ip') ?? env.REDIS_REPLICA_IP ?? null;
-    const port = told('replica-announce-port') ?? env.REDIS_REPLICA_PORT ?? null;
+    const configured = (name: string) => optionValue(args, name) ?? textAt(file, name);
+    const host = configured('replica-announce-ip') ?? configured('slave-announce-ip') ?? env.REDIS_REPLICA_IP ?? null;
+    const port = configured('replica-announce-port') ?? env.REDIS_REPLICA_PORT ?? null;
     // Include the announced port if set: the address is then the host's, which several servers may share.
     return [host === null || port === null ? host : withPort(host, port)];
   },
@@ -35,14 +35,14 @@ export const redisFinding: Finding = {
   ...tlsFilesFor('REDIS', 'VALKEY'),
   door(config) {
     const { args, env, file } = config;
-    if (isInner(config)) return null;
+    if (isContainerPrivate(config)) return null;
     const password =
-      option(args, 'requirepass') ||
+      optionValue(args, 'requirepass') ||
       textAt(file, 'requirepass') ||
       env.REDIS_PASSWORD ||
       env.VALKEY_PASSWORD ||
       env.REDISCLI_AUTH;
-    return redisDoor(config, ['REDIS', 'VALKEY'], password, masterPassword(config));
+    return redisListenConfig(config, ['REDIS', 'VALKEY'], password, masterPassword(config));
   },
   knows(config) {
     const { env } = config;
@@ -56,7 +56,7 @@ export const redisFinding: Finding = {
 
 /** A setting under any of its names; the command line overrides the file. */
 const setting = ({ args, file }: MemberConfig, ...names: readonly string[]): string | null =>
-  [...names.map((name) => option(args, name)), ...names.map((name) => textAt(file, name))].find(Boolean) ?? null;
+  [...names.map((name) => optionValue(args, name)), ...names.map((name) => textAt(file, name))].find(Boolean) ?? null;
 
 /** Valkey 8 renamed `masterauth` and `masteruser`, and accepts both names (valkey src/config.c). */
 const masterPassword = (config: MemberConfig): string | undefined =>
@@ -67,17 +67,18 @@ const masterPassword = (config: MemberConfig): string | undefined =>
 /** Converts the Redis notation `redis1 6379` to `redis1:6379`. */
 const addressOf = (text: string): string => text.trim().split(/\s+/).slice(0, 2).join(':');
 
-export const sentinelFinding: Finding = {
+export const sentinelDiscovery: Discovery = {
   runs: ({ program, args }) => /^(redis|valkey)-sentinel$/.test(program) || (server.test(program) && isSentinel(args)),
   words: ['sentinel'],
   shows: ({ argv, env, ports, words }) =>
-    (redisFinding.words.some((word) => words.includes(word)) || ports.some(({ port }) => port === redisFinding.port)) &&
-    (argv.some((word) => word.toLowerCase().includes('sentinel')) || env.REDIS_SENTINEL_QUORUM !== undefined),
+    (redisDiscovery.words.some((token) => words.includes(token)) ||
+      ports.some(({ port }) => port === redisDiscovery.port)) &&
+    (argv.some((token) => token.toLowerCase().includes('sentinel')) || env.REDIS_SENTINEL_QUORUM !== undefined),
   ports: [26379],
 
   // REDIS_PASSWORD is not conclusive here, because it may be the master's password.
   file: (given, read) =>
-    redisConf(given, read, {
+    readRedisConf(given, read, {
       settledBy: ['REDIS_SENTINEL_PASSWORD', 'VALKEY_SENTINEL_PASSWORD', 'SENTINEL_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
       usual: [
         '/data/sentinel.conf',
@@ -94,23 +95,23 @@ export const sentinelFinding: Finding = {
     const { args, env, file } = config;
     // REDIS_PASSWORD is usually the master's password, so use it only if the Sentinel's config file is unavailable.
     const password =
-      option(args, 'requirepass') ||
+      optionValue(args, 'requirepass') ||
       textAt(file, 'requirepass') ||
       env.REDIS_SENTINEL_PASSWORD ||
       env.VALKEY_SENTINEL_PASSWORD ||
       env.SENTINEL_PASSWORD ||
       (file === null ? env.REDIS_PASSWORD : undefined);
-    return redisDoor(config, ['REDIS_SENTINEL', 'VALKEY_SENTINEL', 'SENTINEL'], password);
+    return redisListenConfig(config, ['REDIS_SENTINEL', 'VALKEY_SENTINEL', 'SENTINEL'], password);
   },
   knows({ file }) {
     const lines = Object.entries(file ?? {}).map(([line, value]) => [line.split(' '), String(value)] as const);
     return lines.flatMap(([[, directive, name], password]) => {
       if (directive !== 'auth-pass') return [];
       const at = lines.filter(
-        ([words]) => /^(monitor|known-(replica|slave))$/.test(words[1] ?? '') && words[2] === name,
+        ([tokens]) => /^(monitor|known-(replica|slave))$/.test(tokens[1] ?? '') && tokens[2] === name,
       );
       const username = textAt(file, `sentinel auth-user ${name}`);
-      const addresses = at.map(([words, value]) => addressOf([...words.slice(3), value].join(' ')));
+      const addresses = at.map(([tokens, value]) => addressOf([...tokens.slice(3), value].join(' ')));
       return [{ system: 'redis' as const, at: addresses, credentials: { username, password } }];
     });
   },
@@ -120,15 +121,15 @@ export const sentinelFinding: Finding = {
 const tlsVariable = (env: MemberConfig['env'], prefixes: readonly string[], name: string): string | null =>
   prefixes.map((prefix) => env[`${prefix}_TLS_${name}`]).find(Boolean) ?? null;
 
-function tlsFilesFor(...prefixes: readonly string[]): Pick<Finding, 'certificates' | 'serverFiles'> {
+function tlsFilesFor(...prefixes: readonly string[]): Pick<Discovery, 'certificates' | 'serverFiles'> {
   const at = (config: MemberConfig, name: string) =>
     setting(config, `tls-${name}`) ?? tlsVariable(config.env, prefixes, name.toUpperCase().replaceAll('-', '_'));
   return {
     certificates(config) {
-      const isAsked = !['no', 'optional'].includes(at(config, 'auth-clients') ?? 'yes');
-      const whose = at(config, 'client-cert-file') === null ? '' : 'client-';
-      const own = { cert: at(config, `${whose}cert-file`), key: at(config, `${whose}key-file`) };
-      return { own: isAsked ? own : null, postgres: null };
+      const isClientCertRequired = !['no', 'optional'].includes(at(config, 'auth-clients') ?? 'yes');
+      const settingPrefix = at(config, 'client-cert-file') === null ? '' : 'client-';
+      const own = { cert: at(config, `${settingPrefix}cert-file`), key: at(config, `${settingPrefix}key-file`) };
+      return { own: isClientCertRequired ? own : null, postgres: null };
     },
     async serverFiles(config) {
       const cert = at(config, 'cert-file');
@@ -139,25 +140,29 @@ function tlsFilesFor(...prefixes: readonly string[]): Pick<Finding, 'certificate
 }
 
 /** Determines the port, TLS mode and credentials. Port 0 disables plaintext connections (redis.conf, "port"). */
-function redisDoor(
+function redisListenConfig(
   { args, env, file }: MemberConfig,
   prefixes: readonly string[],
   password: string | undefined,
-  atMaster?: string,
-): Door {
+  replicationPassword?: string,
+): ListenConfig {
   const listed = { username: textAt(file, 'acl user'), password: textAt(file, 'acl password') };
   // Use the replication password only as a last resort: it may belong to a user that is only allowed to replicate.
-  const usual = password || (listed.password === null && atMaster);
-  const credentials = usual ? { username: null, password: usual } : listed.password === null ? nobody : listed;
-  const plain = wholeNumber(option(args, 'port') ?? textAt(file, 'port'));
-  const secured = wholeNumber(option(args, 'tls-port') ?? textAt(file, 'tls-port'));
+  const generalPassword = password || (listed.password === null && replicationPassword);
+  const credentials = generalPassword
+    ? { username: null, password: generalPassword }
+    : listed.password === null
+      ? noCredentials
+      : listed;
+  const plain = parsePlainPort(optionValue(args, 'port') ?? textAt(file, 'port'));
+  const secured = parsePlainPort(optionValue(args, 'tls-port') ?? textAt(file, 'tls-port'));
   if (secured && plain === 0) return { port: secured, tls: true, credentials };
   const named = prefixes
     .flatMap((prefix) => [env[`${prefix}_PORT_NUMBER`], env[`${prefix}_PORT`]])
-    .map(wholeNumber)
+    .map(parsePlainPort)
     .find((port) => port !== null);
   const isSecured = /^(yes|true|1)$/i.test(tlsVariable(env, prefixes, 'ENABLED') ?? '');
-  const securedBy = isSecured ? wholeNumber(tlsVariable(env, prefixes, 'PORT_NUMBER')) : null;
+  const securedBy = isSecured ? parsePlainPort(tlsVariable(env, prefixes, 'PORT_NUMBER')) : null;
   const tls = isSecured && !plain;
   return {
     port: plain || (securedBy ?? named ?? null),
@@ -168,19 +173,19 @@ function redisDoor(
 }
 
 /** Reads the config file named on the command line or, if the password is still unknown, from the images' default paths. */
-async function redisConf(
-  { args, env }: Parameters<Finding['file']>[0],
-  read: Parameters<Finding['file']>[1],
+async function readRedisConf(
+  { args, env }: Parameters<Discovery['file']>[0],
+  read: Parameters<Discovery['file']>[1],
   { settledBy, usual }: { readonly settledBy: readonly string[]; readonly usual: readonly string[] },
 ): Promise<MemberConfig['file']> {
-  const named = absolute(args.find((word) => word.endsWith('.conf')));
-  const isSettled = option(args, 'requirepass') !== null || settledBy.some((name) => Boolean(env[name]));
-  const main = await firstOf(named.length > 0 ? named : isSettled ? [] : usual, read);
+  const named = onlyAbsolutePath(args.find((token) => token.endsWith('.conf')));
+  const isSettled = optionValue(args, 'requirepass') !== null || settledBy.some((name) => Boolean(env[name]));
+  const main = await readFirstExisting(named.length > 0 ? named : isSettled ? [] : usual, read);
   const hasIncludes = main !== null && /^[ \t]*include\s/im.test(main);
   const text = hasIncludes ? await (await import('../find/includes.ts')).expandRedisIncludes(main, read) : main;
   const directives = text === null ? null : parseRedisConf(text);
-  const users = await firstOf(absolute(option(args, 'aclfile') ?? directives?.aclfile), read);
-  const user = userIn(users ?? text ?? '');
+  const users = await readFirstExisting(onlyAbsolutePath(optionValue(args, 'aclfile') ?? directives?.aclfile), read);
+  const user = findAdminUser(users ?? text ?? '');
   return user === null ? directives : { ...directives, ...user };
 }
 
@@ -191,18 +196,18 @@ export function parseRedisConf(text: string): Record<string, string> {
     const match = /^\s*(sentinel\s+(?:known-\S+\s+\S+\s+\S+|\S+\s+\S+)|[a-z][\w-]*)\s+(.*?)\s*$/i.exec(line);
     if (match?.[1] === undefined || match[2] === undefined) continue;
     const quoted = /^"((?:\\.|[^"\\])*)"$|^'([^']*)'$/.exec(match[2]);
-    const name = match[1].replace(/^\S+/, (word) => word.toLowerCase()).replace(/\s+/g, ' ');
+    const name = match[1].replace(/^\S+/, (token) => token.toLowerCase()).replace(/\s+/g, ' ');
     directives[name] = quoted ? (quoted[1]?.replace(/\\(.)/g, '$1') ?? quoted[2] ?? '') : match[2];
   }
   return directives;
 }
 
 /** Finds an ACL user (redis.io, "ACL") that may run all commands and has a plaintext password rather than only a hash. */
-function userIn(text: string): Record<'acl user' | 'acl password', string> | null {
+function findAdminUser(text: string): Record<'acl user' | 'acl password', string> | null {
   const users = [...text.matchAll(/^\s*user\s+(\S+)\s+(.*)$/gm)].flatMap(([, name = '', rules = '']) => {
-    const words = rules.split(/\s+/);
-    const password = words.find((word) => word.startsWith('>'))?.slice(1);
-    const mayAll = words.includes('on') && words.some((word) => word === '+@all' || word === 'allcommands');
+    const tokens = rules.split(/\s+/);
+    const password = tokens.find((token) => token.startsWith('>'))?.slice(1);
+    const mayAll = tokens.includes('on') && tokens.some((token) => token === '+@all' || token === 'allcommands');
     return mayAll && password !== undefined ? [{ 'acl user': name, 'acl password': password }] : [];
   });
   return users.find((user) => user['acl user'] === 'default') ?? users[0] ?? null;

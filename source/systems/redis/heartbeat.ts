@@ -1,37 +1,37 @@
-import type { Answer } from '../kit/drills/ledger-store.ts';
+import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
 import { messageOf } from '../kit/failures.ts';
-import type { BeatAnswer, OpenBeatLine, OpenProof } from '../kit/heartbeat.ts';
-import { classify, isMaster, openClient } from './drills/ledger.ts';
+import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../kit/heartbeat.ts';
+import { classifyRedisWriteError, isMaster, openRedisMemberClient } from './drills/ledger.ts';
 
 const key = 'paws-top:heartbeat';
 /** This timeout matters only for a client that is shutting down. */
-const deadlineMs = 5_000;
+const timeoutMs = 5_000;
 
 /** Writes the heartbeat to our own field of a hash shared by all paws-top instances. Redis deletes the hash when it is empty. */
-export const openRedisLine: OpenBeatLine = (way, name) => {
-  const client = openClient(way, deadlineMs);
+export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, name) => {
+  const client = openRedisMemberClient(access, timeoutMs);
   return {
     check: () => isMaster(client),
-    async write(value): Promise<BeatAnswer> {
+    async write(value): Promise<HeartbeatOutcome> {
       try {
         const [before, written] = await client.send([
           ['hget', key, name],
           ['hset', key, name, String(value)],
         ]);
-        if (written instanceof Error) return refused(written);
+        if (written instanceof Error) return toFailedBeat(written);
         return { outcome: 'acked', before: typeof before === 'string' ? Number(before) : null };
       } catch (error) {
-        return refused(error);
+        return toFailedBeat(error);
       }
     },
-    async sweep(isLeft) {
+    async sweep(isAbandoned) {
       const [fields, values] = (await client.send([
         ['hkeys', key],
         ['hvals', key],
       ])) as readonly string[][];
       for (const [index, field] of fields?.entries() ?? []) {
-        const left = field !== name && (await isLeft(field, Number(values?.[index])));
-        if (left) await client.send([['hdel', key, field]]);
+        const isStale = field !== name && (await isAbandoned(field, Number(values?.[index])));
+        if (isStale) await client.send([['hdel', key, field]]);
       }
     },
     async remove() {
@@ -43,15 +43,15 @@ export const openRedisLine: OpenBeatLine = (way, name) => {
   };
 };
 
-function refused(error: unknown): BeatAnswer {
-  const answer = classify(error);
+function toFailedBeat(error: unknown): HeartbeatOutcome {
+  const answer = classifyRedisWriteError(error);
   if (answer.outcome === 'failed' && /^NOPERM/.test(messageOf(error))) return { ...answer, forbidden: true };
-  return answer as BeatAnswer;
+  return answer as HeartbeatOutcome;
 }
 
 /** Verifies that writes work by setting a key and deleting it in the same round trip. */
-export const openRedisProof: OpenProof = (way) => {
-  const client = openClient(way, deadlineMs);
+export const openRedisWriteCheck: OpenWriteTest = (access) => {
+  const client = openRedisMemberClient(access, timeoutMs);
   const proof = 'paws-top:proof';
   return {
     ready: async () => {
@@ -64,7 +64,10 @@ export const openRedisProof: OpenProof = (way) => {
           ['set', proof, '1', 'px', '1000'],
           ['del', proof],
         ])
-        .then(([reply]): Answer => (reply === 'OK' ? { outcome: 'acked' } : classify(reply)), classify),
+        .then(
+          ([reply]): WriteOutcome => (reply === 'OK' ? { outcome: 'acked' } : classifyRedisWriteError(reply)),
+          classifyRedisWriteError,
+        ),
     close: () => client.close(),
   };
 };

@@ -1,22 +1,22 @@
 import { duration } from '../../base/format.ts';
-import { forAWhile } from '../kit/actions/for-a-while.ts';
-import { type Leadership, untilBack } from '../kit/actions/operations.ts';
-import { settleFirst } from '../kit/actions/settle-first.ts';
+import { withTemporaryChanges } from '../kit/actions/for-a-while.ts';
+import { describeDowntimeEnd, type Leadership } from '../kit/actions/operations.ts';
+import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
 import { sentinelSettings } from './sentinel/settings.ts';
 
 /** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */
-const downAfterMs = 2_000;
+const defaultDownAfterMs = 2_000;
 
 export const redisLeadership: Leadership = {
   leader: ({ redis }) => redis?.master ?? null,
-  heirs: ({ report: { redis } }, without) =>
+  heirs: ({ report: { redis } }, excluded) =>
     (redis?.members ?? [])
       .filter(({ name, reading, link }) => reading === 'ok' && link === 'up' && name !== redis?.master)
-      .flatMap(({ name }) => (without.includes(name) ? [] : [name])),
+      .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
   stops(leader, { away, heir }, seen) {
-    if (!heir) return `${leader} is the master and nobody can take over: writes stop ${untilBack(away)}.`;
-    const noticed = sentinelSettings(seen)?.downAfterMs ?? downAfterMs;
-    return `${leader} is the master: writes stop for about ${duration(noticed + 3_000)}, and some that were acknowledged may be lost; with a planned switchover they wait for about 1 s and none is lost.`;
+    if (!heir) return `${leader} is the master and nobody can take over: writes stop ${describeDowntimeEnd(away)}.`;
+    const detectionMs = sentinelSettings(seen)?.downAfterMs ?? defaultDownAfterMs;
+    return `${leader} is the master: writes stop for about ${duration(detectionMs + 3_000)}, and some that were acknowledged may be lost; with a planned switchover they wait for about 1 s and none is lost.`;
   },
   handsOver: 'is the master and switches over first, as planned: writes wait for about 1 s, none is lost.',
   literal: ({ leader, candidate }, { report }) => [
@@ -27,10 +27,10 @@ export const redisLeadership: Leadership = {
   ],
   async move({ means, say }, { candidate }) {
     const { beginSwitchover } = await import('./leaving.ts');
-    await settleFirst(means);
+    await undoLeftoverChanges(means);
     const begun = await beginSwitchover(await means.access(), candidate);
     const { signal } = new AbortController(); // never aborted: a partial switchover is worse than a full one
-    await forAWhile({ means, say }, `planned switchover to ${candidate}`, [begun], () =>
+    await withTemporaryChanges({ means, say }, `planned switchover to ${candidate}`, [begun], () =>
       begun.run({ means, say, signal, onStep: () => {}, turn: async () => {} }),
     );
   },

@@ -1,12 +1,20 @@
 import { byName } from '../../base/topology.ts';
-import { type Leaving, type Move, type Parting, redundancy } from '../kit/actions/leaving.ts';
-import { withoutSilentRedis } from './actions/nodes.ts';
-import { redisSwitchoverUndo, settleRedis } from './actions/settle.ts';
+import {
+  type PlannedSwitchover,
+  redundancyWarnings,
+  type ScaleDownContext,
+  type ScaleDownRules,
+} from '../kit/actions/leaving.ts';
+import { excludeUnresponsiveRedis } from './actions/nodes.ts';
+import { cleanUpRedisSwitchover, redisSwitchoverUndo } from './actions/settle.ts';
 import { switchOverRedis } from './actions/switchover.ts';
 
-export const redisLeaving: Leaving = { move, effects: (_seen, sizes) => redundancy('Redis', sizes) };
+export const redisLeaving: ScaleDownRules = {
+  move: planSwitchover,
+  effects: (_seen, sizes) => redundancyWarnings('Redis', sizes),
+};
 
-function move({ seen: { report }, stays }: Parting): Move | string | null {
+function planSwitchover({ seen: { report }, stays }: ScaleDownContext): PlannedSwitchover | string | null {
   const { redis, sentinel } = report;
   const members = redis?.members ?? [];
   const staying = members.filter(({ name }) => stays(name));
@@ -42,12 +50,15 @@ function move({ seen: { report }, stays }: Parting): Move | string | null {
 }
 
 /** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
-export async function beginSwitchover(all: Parameters<Move['begin']>[0], candidate: string): ReturnType<Move['begin']> {
-  const access = await withoutSilentRedis(all);
+export async function beginSwitchover(
+  all: Parameters<PlannedSwitchover['begin']>[0],
+  candidate: string,
+): ReturnType<PlannedSwitchover['begin']> {
+  const access = await excludeUnresponsiveRedis(all);
   const undo = await redisSwitchoverUndo(access);
   return {
     undo,
-    putBack: () => settleRedis(undo, access),
+    putBack: () => cleanUpRedisSwitchover(undo, access),
     async run({ say, signal, onStep, turn }) {
       const before = async () => {
         await turn();

@@ -1,22 +1,22 @@
 import { bytes, count, lag, plural, rate, roleName } from '../../base/format.ts';
 import { memberAt } from '../../base/members.ts';
-import type { History, View } from '../../monitor/types.ts';
+import type { MetricHistory, StackView } from '../../monitor/types.ts';
 import type { Level, RedisReport, RedisRow, SentinelRow } from '../../stack/report.ts';
-import { keep } from '../../text/filter.ts';
-import { type Span, span } from '../../text/spans.ts';
-import type { Column, Section } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { applyFilter } from '../../text/filter.ts';
+import { span, type TextSpan } from '../../text/spans.ts';
+import type { Column, TableSection } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
 import {
-  type Hearsay,
   latencyColumn,
   memberColumn,
   memberTable,
   type PaneOptions,
-  type Says,
+  type PeerReport,
+  type PeerReports,
   type SystemPane,
   sparkColumn,
 } from '../kit/pane.ts';
-import { notWritable } from '../patroni/pane.ts';
+import { formatNotWritable } from '../patroni/pane.ts';
 
 export const redisPane: SystemPane = {
   title: 'Redis · Sentinel',
@@ -36,18 +36,18 @@ export const redisPane: SystemPane = {
 };
 
 /** Returns the worse of the Redis and Sentinel verdicts. */
-function levelOf({ report: { redis, sentinel } }: View): Level {
+function levelOf({ report: { redis, sentinel } }: StackView): Level {
   const levels = [redis?.verdict ?? 'ok', sentinel?.verdict ?? 'ok'];
   return (['down', 'unknown', 'degraded'] as const).find((level) => levels.includes(level)) ?? 'ok';
 }
 
-function factsOf({ report: { redis, sentinel } }: View): Span[] {
+function factsOf({ report: { redis, sentinel } }: StackView): TextSpan[] {
   const agreeing = (sentinel?.members ?? []).filter(
     (row) => row.reading === 'ok' && row.masterSeen !== null && row.masterSeen === redis?.master,
   ).length;
   return [
     redis === null ? null : span(mastersOf(redis)),
-    redis?.unwrittenMs === undefined ? null : span(notWritable(redis.unwrittenMs), 'bad'),
+    redis?.unwrittenMs === undefined ? null : span(formatNotWritable(redis.unwrittenMs), 'bad'),
     sentinel === null ? null : agreementOf(agreeing, sentinel.quorum.size, sentinel.quorum.majority),
     sentinel?.tilt ? span('TILT', 'bad') : null,
   ].filter((fact) => fact !== null);
@@ -58,25 +58,29 @@ const mastersOf = ({ master, masters }: RedisReport): string =>
   masters === undefined
     ? master === null
       ? 'no master'
-      : `master ${clean(master)}`
+      : `master ${sanitizeText(master)}`
     : `cluster of ${plural(masters.length, 'master')}`;
 
-const agreementOf = (agreeing: number, size: number, majority: number): Span =>
+const agreementOf = (agreeing: number, size: number, majority: number): TextSpan =>
   span(`${agreeing}/${size} agree`, agreeing >= majority ? 'plain' : 'bad');
 
 /** The pane has two tables, one for Redis servers and one for Sentinels. */
-function sectionsOf(view: View, options: PaneOptions): readonly Section[] {
+function sectionsOf(view: StackView, options: PaneOptions): readonly TableSection[] {
   const { redis, sentinel } = view.report;
   const { filter } = options;
-  const masters = keep(filter, redis?.members ?? [], (row) => `${row.name} ${roleName(row.role)} ${row.container}`);
-  const watchers = keep(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
+  const masters = applyFilter(
+    filter,
+    redis?.members ?? [],
+    (row) => `${row.name} ${roleName(row.role)} ${row.container}`,
+  );
+  const watchers = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
   return [
     memberTable('redis', { columns: redisColumns(view.history), rows: masters }, view, options),
     memberTable('sentinel', { columns: sentinelColumns, rows: watchers }, view, options),
   ].filter((part) => part.keys.length > 0);
 }
 
-const redisColumns = (history: History): readonly Column<RedisRow>[] => [
+const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
   { ...memberColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
   {
     id: 'role',
@@ -84,7 +88,7 @@ const redisColumns = (history: History): readonly Column<RedisRow>[] => [
     kind: 'identity',
     width: 7,
     keep: 90,
-    cell: (row) => clean(roleName(row.role)),
+    cell: (row) => sanitizeText(roleName(row.role)),
     sort: (row) => row.role,
   },
   {
@@ -94,7 +98,7 @@ const redisColumns = (history: History): readonly Column<RedisRow>[] => [
     width: 4,
     keep: 65,
     cell: (row) =>
-      row.link === null ? span('–', 'faint') : span(clean(row.link), row.link === 'up' ? 'plain' : 'bad'),
+      row.link === null ? span('–', 'faint') : span(sanitizeText(row.link), row.link === 'up' ? 'plain' : 'bad'),
     sort: (row) => row.link,
   },
   {
@@ -138,7 +142,7 @@ const redisColumns = (history: History): readonly Column<RedisRow>[] => [
 ];
 
 /** The master's state according to a Sentinel, in Redis terminology. */
-function opinionOf(row: SentinelRow): Span {
+function masterStateOf(row: SentinelRow): TextSpan {
   if (row.tilt) return span('tilt', 'bad');
   if (row.odown) return span('o_down', 'bad');
   if (row.sdown) return span('s_down', 'bad');
@@ -153,7 +157,7 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
     kind: 'identity',
     width: 12,
     keep: 90,
-    cell: (row) => clean(row.masterSeen ?? '–'),
+    cell: (row) => sanitizeText(row.masterSeen ?? '–'),
     sort: (row) => row.masterSeen,
   },
   {
@@ -162,7 +166,7 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
     kind: 'identity',
     width: 6,
     keep: 80,
-    cell: opinionOf,
+    cell: masterStateOf,
     sort: (row) => Number(row.odown),
   },
   {
@@ -177,17 +181,17 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
   latencyColumn(),
 ];
 
-export const redisHearsay: Hearsay = ({ redis, sentinel }, self) => {
+export const redisPeerReports: PeerReports = ({ redis, sentinel }, self) => {
   const isSelf = (address: string | null) => memberAt(redis ?? [], address)?.name === self;
-  const ofRedis = (redis ?? []).flatMap((row): Says[] => {
+  const ofRedis = (redis ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
     const { masterAddress, replicas } = row.reading.value;
     if (isSelf(masterAddress)) return [[row.name, 'its master']];
     const replica = replicas.find((entry) => isSelf(entry.address));
     return replica === undefined ? [] : [[row.name, `its replica, ${replica.state}, ${replica.lagSeconds} s behind`]];
   });
-  const ofSentinels = (sentinel ?? []).flatMap((row): Says[] =>
-    (row.reading.value?.masters ?? []).flatMap((master): Says[] => {
+  const ofSentinels = (sentinel ?? []).flatMap((row): PeerReport[] =>
+    (row.reading.value?.masters ?? []).flatMap((master): PeerReport[] => {
       if (isSelf(master.address)) return [[row.name, `master of ${master.name}: ${master.flags.join(', ')}`]];
       const replica = master.replicas.find((entry) => isSelf(entry.address));
       if (replica === undefined) return [];
@@ -198,10 +202,10 @@ export const redisHearsay: Hearsay = ({ redis, sentinel }, self) => {
   return [...ofRedis, ...ofSentinels];
 };
 
-export const sentinelHearsay: Hearsay = ({ sentinel }, self) =>
-  (sentinel ?? []).flatMap((row): Says[] => {
+export const sentinelPeerReports: PeerReports = ({ sentinel }, self) =>
+  (sentinel ?? []).flatMap((row): PeerReport[] => {
     if (row.name === self || row.reading.value === null) return [];
-    return row.reading.value.masters.flatMap((master): Says[] => {
+    return row.reading.value.masters.flatMap((master): PeerReport[] => {
       const peer = master.sentinels.find((entry) => memberAt(sentinel ?? [], entry.address)?.name === self);
       return peer === undefined
         ? []

@@ -1,15 +1,15 @@
 import { memberAt } from '../../base/members.ts';
-import { type Present, rowReading } from '../../base/presence.ts';
-import type { RedisClaim } from '../../base/usage.ts';
+import { type MemberWithPresence, rowReading } from '../../base/presence.ts';
+import type { RedisProbeResult } from '../../base/usage.ts';
 import type { RedisRow } from '../../stack/report.ts';
-import type { Probed } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../stack/snapshot.ts';
 
-type Node = Present<Probed<RedisClaim>>;
+type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 
 export function redisRow(
-  node: Node,
-  master: Node | null,
-  nodes: readonly Node[],
+  node: RedisNode,
+  master: RedisNode | null,
+  nodes: readonly RedisNode[],
   now: number,
 ): Omit<RedisRow, 'replicated'> {
   const last = node.reading.value;
@@ -19,7 +19,7 @@ export function redisRow(
     ...rowReading(node, now),
     role,
     offset: last?.offset ?? null,
-    lagBytes: lagOf(node, master, nodes),
+    lagBytes: redisLagOf(node, master, nodes),
     opsPerSecond: last?.opsPerSecond ?? null,
     memoryBytes: last?.memoryBytes ?? null,
     clients: last?.clients ?? null,
@@ -29,7 +29,7 @@ export function redisRow(
 }
 
 /** Replication lag in bytes. Uses the offset that the master reports for the replica if it lists that replica. */
-export function lagOf(node: Node, master: Node | null, nodes: readonly Node[]): number | null {
+export function redisLagOf(node: RedisNode, master: RedisNode | null, nodes: readonly RedisNode[]): number | null {
   const own = node.reading.value;
   const lead = master?.reading.value ?? null;
   if (own === null || lead === null || node === master) return null;

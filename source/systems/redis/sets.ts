@@ -1,19 +1,22 @@
 import { memberAt } from '../../base/members.ts';
-import type { RedisClaim } from '../../base/usage.ts';
+import type { RedisProbeResult } from '../../base/usage.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import { joined } from '../kit/clusters.ts';
+import { mergeOverlappingGroups } from '../kit/clusters.ts';
 
 /**
  * Groups the names of Redis nodes that hold the same data. Nodes belong together if one replicates from the other, if
  * the Sentinels monitor them under one name (such as a former master that came back), or if they share a replication
  * ID, whatever their current address. Standalone servers are in no group.
  */
-export function redisSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentinel'>): readonly (readonly string[])[] {
+export function redisReplicationSets({
+  redis,
+  sentinel,
+}: Pick<Snapshot, 'redis' | 'sentinel'>): readonly (readonly string[])[] {
   const nodes = redis ?? [];
   const linked = nodes.flatMap(({ name, reading: { value } }) =>
     isReplicated(value) ? [[name, ...peersOf(value)]] : [],
   );
-  const kin = nodes.map(({ reading: { value } }) =>
+  const sharingHistory = nodes.map(({ reading: { value } }) =>
     nodes.flatMap(({ name, reading }) => (shareHistory(value, reading.value) ? [name] : [])),
   );
   const watched = (sentinel ?? []).flatMap(({ reading: { value } }) =>
@@ -25,20 +28,20 @@ export function redisSets({ redis, sentinel }: Pick<Snapshot, 'redis' | 'sentine
     return listed.some(({ slots }) => slots > 0) ? [[name, ...listed.map(({ address }) => address)]] : [];
   });
   const known = (addresses: readonly string[]) => addresses.flatMap((address) => memberAt(nodes, address)?.name ?? []);
-  return joined([
+  return mergeOverlappingGroups([
     ...[...watched, ...clustered].map(known),
     // Require two members: a running backup also appears as a replica of an otherwise standalone server.
-    ...[...linked.map(known), ...kin].filter((names) => names.length > 1),
+    ...[...linked.map(known), ...sharingHistory].filter((names) => names.length > 1),
   ]);
 }
 
-const shareHistory = (one: RedisClaim | null, other: RedisClaim | null): boolean =>
+const shareHistory = (one: RedisProbeResult | null, other: RedisProbeResult | null): boolean =>
   one?.replicationIds?.some((id) => other?.replicationIds?.includes(id)) === true;
 
-const isReplicated = (claim: RedisClaim | null): claim is RedisClaim =>
-  claim !== null && (claim.role === 'slave' || claim.replicas.length > 0);
+const isReplicated = (status: RedisProbeResult | null): status is RedisProbeResult =>
+  status !== null && (status.role === 'slave' || status.replicas.length > 0);
 
-const peersOf = ({ masterAddress, replicas }: RedisClaim): readonly string[] => [
+const peersOf = ({ masterAddress, replicas }: RedisProbeResult): readonly string[] => [
   ...(masterAddress === null ? [] : [masterAddress]),
   ...replicas.map(({ address }) => address),
 ];

@@ -1,64 +1,66 @@
 import { list, plural } from '../../base/format.ts';
-import { worst } from '../../base/levels.ts';
-import { because, memberReasons } from '../../base/member-reasons.ts';
+import { worstLevelOf } from '../../base/levels.ts';
+import { createReason, memberReasons } from '../../base/member-reasons.ts';
 import { memberAt } from '../../base/members.ts';
-import { isComing, isOut, type Present, seeAll } from '../../base/presence.ts';
+import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
 import { majorityOf } from '../../base/tolerance.ts';
 import { byName } from '../../base/topology.ts';
-import type { RedisClaim, RedisCluster } from '../../base/usage.ts';
+import type { RedisCluster, RedisProbeResult } from '../../base/usage.ts';
 import type { Reason, RedisReport } from '../../stack/report.ts';
-import type { Probed, Snapshot } from '../../stack/snapshot.ts';
+import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import { redisRow } from './rows.ts';
 
-type Node = Present<Probed<RedisClaim>>;
+type RedisNode = MemberWithPresence<ProbedMember<RedisProbeResult>>;
 /** A master and the replicas that hold the same hash slots. */
-type Shard = { readonly master: Node | null; readonly replicas: readonly Node[]; readonly slots: number };
+type Shard = { readonly master: RedisNode | null; readonly replicas: readonly RedisNode[]; readonly slots: number };
 
 /** The number of hash slots in a Redis Cluster (redis src/cluster.h, CLUSTER_SLOTS). */
 const allSlots = 16_384;
 
 /** Builds the report for a Redis Cluster, which shards its keys and fails over without Sentinel. Null if not a cluster. */
 export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons: readonly Reason[] } | null {
-  const all = seeAll(snapshot.redis ?? [], snapshot);
+  const all = withPresence(snapshot.redis ?? [], snapshot);
   // A node that has not answered yet may belong to the cluster.
   const nodes = all.filter(({ reading: { value } }) => value === null || value.cluster !== undefined);
   const others = all.filter((node) => !nodes.includes(node));
-  const voices = nodes.filter(({ presence }) => presence === 'current');
-  const views = (voices.length > 0 ? voices : nodes).flatMap(({ reading }) => reading.value?.cluster ?? []);
+  const responding = nodes.filter(({ presence }) => presence === 'current');
+  const views = (responding.length > 0 ? responding : nodes).flatMap(({ reading }) => reading.value?.cluster ?? []);
   // Prefer a healthy node's view: a partitioned node reports a failed cluster and an outdated topology.
   const view = views.toSorted((a, b) => Number(b.ok) - Number(a.ok) || b.nodes.length - a.nodes.length)[0];
   if (view === undefined) return null;
   const shards = shardsOf(view, nodes);
   const masters = shards.flatMap(({ master }) => master ?? []);
-  const refusing = voices.filter(({ claim }) => claim?.cluster?.ok === false);
-  const unknown = voices.length === 0 && !nodes.every(isOut);
-  const lost = !unknown && refusing.length > voices.length / 2;
+  const refusing = responding.filter(({ claim }) => claim?.cluster?.ok === false);
+  const unknown = responding.length === 0 && !nodes.every(isKnownDown);
+  const lost = !unknown && refusing.length > responding.length / 2;
   const canLose = lost || unknown ? 0 : toleranceOf(shards);
-  const roleOf = (node: Node) =>
+  const roleOf = (node: RedisNode) =>
     masters.includes(node) ? 'master' : shards.some(({ replicas }) => replicas.includes(node)) ? 'replica' : null;
-  const bare = shards.filter(
-    ({ master, replicas }) => master !== null && replicas.length > 0 && !replicas.some(follows),
+  const unreplicatedShards = shards.filter(
+    ({ master, replicas }) => master !== null && replicas.length > 0 && !replicas.some(isLinkedReplica),
   );
   const reasons = [
-    ...(lost || nodes.every(isOut) ? [because('redis', 'down', null, lostText(shards, view, nodes))] : []),
-    ...(unknown && !nodes.every(isComing)
-      ? [because('redis', 'unknown', null, 'no node of the Redis Cluster answers, so what it does is unknown')]
+    ...(lost || nodes.every(isKnownDown)
+      ? [createReason('redis', 'down', null, clusterDownText(shards, view, nodes))]
+      : []),
+    ...(unknown && !nodes.every(isStartingOrPending)
+      ? [createReason('redis', 'unknown', null, 'no node of the Redis Cluster answers, so what it does is unknown')]
       : []),
     ...memberReasons(nodes, { system: 'redis', role: roleOf, unknown, canLose: lost || unknown ? null : canLose }),
     ...memberReasons(others, { system: 'redis', role: () => null, unknown: false, canLose: null }),
     ...(lost || unknown
       ? []
-      : bare.map(({ master, slots }) => {
-          const text = `${master?.name} has no replica now: ${partOf(slots)} of the keys would be lost with it`;
-          return because('redis', 'degraded', master?.name ?? null, text);
+      : unreplicatedShards.map(({ master, slots }) => {
+          const text = `${master?.name} has no replica now: ${formatSlotShare(slots)} of the keys would be lost with it`;
+          return createReason('redis', 'degraded', master?.name ?? null, text);
         })),
   ];
   const report: RedisReport = {
-    verdict: worst(reasons),
+    verdict: worstLevelOf(reasons),
     masterName: null,
     master: null,
     masters: masters
-      .filter((master) => !isOut(master))
+      .filter((master) => !isKnownDown(master))
       .toSorted(byName)
       .map(({ name }) => name),
     canLose,
@@ -71,8 +73,8 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
   return { report, reasons };
 }
 
-function shardsOf({ nodes: listed }: RedisCluster, nodes: readonly Node[]): readonly Shard[] {
-  const nodeOf = ({ id, address }: RedisCluster['nodes'][number]): Node | null =>
+function shardsOf({ nodes: listed }: RedisCluster, nodes: readonly RedisNode[]): readonly Shard[] {
+  const nodeOf = ({ id, address }: RedisCluster['nodes'][number]): RedisNode | null =>
     nodes.find(({ reading }) => reading.value?.cluster?.nodes.some((peer) => peer.self && peer.id === id)) ??
     memberAt(nodes, address);
   return listed
@@ -84,7 +86,7 @@ function shardsOf({ nodes: listed }: RedisCluster, nodes: readonly Node[]): read
     }));
 }
 
-const follows = ({ presence, claim }: Node): boolean =>
+const isLinkedReplica = ({ presence, claim }: RedisNode): boolean =>
   presence === 'current' && claim?.role === 'slave' && claim.link === 'up';
 
 /**
@@ -92,24 +94,25 @@ const follows = ({ presence, claim }: Node): boolean =>
  * remain to hold the election (redis.io, cluster specification: replica election and promotion).
  */
 function toleranceOf(shards: readonly Shard[]): number {
-  const alive = shards.filter(({ master }) => master !== null && !isOut(master)).length;
-  const followed = Math.min(...shards.map(({ replicas }) => replicas.filter(follows).length));
+  const alive = shards.filter(({ master }) => master !== null && !isKnownDown(master)).length;
+  const followed = Math.min(...shards.map(({ replicas }) => replicas.filter(isLinkedReplica).length));
   return Math.max(0, Math.min(followed, alive - majorityOf(shards.length)));
 }
 
 /** Describes the outage. Nodes that are down are listed by member name, because a stopped container loses its address. */
-function lostText(shards: readonly Shard[], view: RedisCluster, nodes: readonly Node[]): string {
+function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: readonly RedisNode[]): string {
   const refuses = 'the Redis Cluster refuses commands (CLUSTERDOWN)';
   if (shards.length === 0)
     return `${refuses}: no node has any keys yet; make it: redis-cli --cluster create HOST:PORT …`;
   const gone = shards.filter((shard) =>
-    [shard.master, ...shard.replicas].every((node) => node === null || isOut(node)),
+    [shard.master, ...shard.replicas].every((node) => node === null || isKnownDown(node)),
   );
   const slots = gone.reduce((sum, shard) => sum + shard.slots, 0);
   const failed = view.nodes.filter((node) => node.failed).length;
-  const why = slots > 0 ? `${partOf(slots)} of its keys have no node left` : `${plural(failed, 'node')} failed`;
-  const out = nodes.filter(isOut).map(({ name }) => name);
+  const why =
+    slots > 0 ? `${formatSlotShare(slots)} of its keys have no node left` : `${plural(failed, 'node')} failed`;
+  const out = nodes.filter(isKnownDown).map(({ name }) => name);
   return `${refuses}: ${why}${out.length === 0 ? '' : `; out are ${list(out)}`}`;
 }
 
-const partOf = (slots: number): string => `${Math.round((100 * slots) / allSlots)} %`;
+const formatSlotShare = (slots: number): string => `${Math.round((100 * slots) / allSlots)} %`;

@@ -1,9 +1,9 @@
 import * as format from '../../base/format.ts';
 import type { RedisReport } from '../../stack/report.ts';
-import { cell, right } from '../../text/plain-table.ts';
-import { nameCell, note, now, type StatusPart } from '../kit/status.ts';
+import { cell, rightCell } from '../../text/plain-table.ts';
+import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
-export const status: StatusPart<RedisReport> = {
+export const status: StatusTableSpec<RedisReport> = {
   facts: (report) => [
     report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.list(report.masters)}`,
     ...(report.masterName === null ? [] : [`known as ${report.masterName}`]),
@@ -12,22 +12,22 @@ export const status: StatusPart<RedisReport> = {
     'MEMBER',
     'ROLE',
     'LINK',
-    right('OFFSET'),
-    right('LAG'),
-    right('OPS/S'),
-    right('MEM'),
-    right('CLIENTS'),
+    rightCell('OFFSET'),
+    rightCell('LAG'),
+    rightCell('OPS/S'),
+    rightCell('MEM'),
+    rightCell('CLIENTS'),
     'NOTE',
   ],
   cells: (row, report) => [
     nameCell(row, row.name === report.master || report.masters?.includes(row.name) === true),
     cell(format.roleName(row.role)),
-    cell(now(row, row.link) ?? format.none),
-    right(format.count(now(row, row.offset))),
-    right(format.lag(now(row, row.lagBytes))),
-    right(format.rate(now(row, row.opsPerSecond))),
-    right(format.bytes(now(row, row.memoryBytes))),
-    right(format.count(now(row, row.clients))),
-    note(row),
+    cell(valueIfCurrent(row, row.link) ?? format.none),
+    rightCell(format.count(valueIfCurrent(row, row.offset))),
+    rightCell(format.lag(valueIfCurrent(row, row.lagBytes))),
+    rightCell(format.rate(valueIfCurrent(row, row.opsPerSecond))),
+    rightCell(format.bytes(valueIfCurrent(row, row.memoryBytes))),
+    rightCell(format.count(valueIfCurrent(row, row.clients))),
+    noteCell(row),
   ],
 };

@@ -1,28 +1,31 @@
-import type { System } from '../../base/topology.ts';
-import { whichCluster } from '../../stack/clusters.ts';
-import type { Action, Scope, Seen, Target } from '../../systems/kit/types.ts';
+import type { SystemName } from '../../base/topology.ts';
+import { ambiguousClusterMessage } from '../../stack/clusters.ts';
+import type { Action, ActionScope, StackState, Target } from '../../systems/kit/types.ts';
 import { fuzzyScore } from '../../text/filter.ts';
-import type { Offer, Subject } from './action-types.ts';
+import type { ActionOffer, RowSubject } from './action-types.ts';
 
 /** The order of the groups in the action menu. */
-const scopes: readonly Scope[] = ['container', 'member', 'cluster', 'stack'];
+const scopes: readonly ActionScope[] = ['container', 'member', 'cluster', 'stack'];
 
 /** Lists the actions that apply to all subjects, grouped by scope. Unavailable actions come last in each group. */
-export const offersOn = (actions: readonly Action[], subjects: readonly Subject[], seen: Seen): readonly Offer[] =>
-  scopes.flatMap((scope) => offersOf(scope, actions, subjects, seen));
+export const offersOn = (
+  actions: readonly Action[],
+  subjects: readonly RowSubject[],
+  seen: StackState,
+): readonly ActionOffer[] => scopes.flatMap((scope) => offersOf(scope, actions, subjects, seen));
 
 /** Lists the profiles in order, followed by the actions on the whole stack. */
-export const profileOffers = (actions: readonly Action[], seen: Seen): readonly Offer[] => [
+export const profileOffers = (actions: readonly Action[], seen: StackState): readonly ActionOffer[] => [
   ...actions.filter(({ scope }) => scope === 'profile').flatMap((action) => offerOf(action, [], seen) ?? []),
   ...offersOf('stack', actions, [], seen),
 ];
 
 function offersOf(
-  scope: Scope,
+  scope: ActionScope,
   actions: readonly Action[],
-  subjects: readonly Subject[],
-  seen: Seen,
-): readonly Offer[] {
+  subjects: readonly RowSubject[],
+  seen: StackState,
+): readonly ActionOffer[] {
   const offers = actions
     .filter((action) => action.scope === scope)
     .flatMap((action) => offerOf(action, subjects, seen) ?? []);
@@ -30,28 +33,34 @@ function offersOf(
 }
 
 /** Returns the reason why all actions are unavailable if the container engine is not responding; otherwise null. */
-export const engineGone = ({ report }: Pick<Seen, 'report'>): string | null =>
+export const engineUnavailableReason = ({ report }: Pick<StackState, 'report'>): string | null =>
   report.engine.state === 'connected' ? null : 'the container engine does not answer';
 
 /** Whether the action neither changes nor queries any cluster. */
-const isOfNobody = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
+const isClusterIndependent = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
 
 /** Builds the menu entry for an action on these subjects. Returns null if the action does not apply to them. */
-export function offerOf(action: Action, subjects: readonly Subject[], seen: Seen): Offer | null {
+export function offerOf(action: Action, subjects: readonly RowSubject[], seen: StackState): ActionOffer | null {
   const targets = targetsFor(action, subjects, seen);
   if (targets.length === 0) return null;
   const changed = ['stack', 'profile'].includes(action.scope) ? undefined : targets.map(({ system }) => system);
-  const gone = engineGone(seen) ?? (isOfNobody(action) ? null : whichCluster(seen.report, changed));
-  const looked = targets.map((target) => ({ target, why: gone ?? action.unavailable(target, seen) }));
-  const able = looked.filter(({ why }) => why === null).map(({ target }) => target);
-  const without = looked.flatMap(({ target, why }) => (why === null ? [] : [{ target, why }]));
-  return able.length === 0
+  const gone =
+    engineUnavailableReason(seen) ??
+    (isClusterIndependent(action) ? null : ambiguousClusterMessage(seen.report, changed));
+  const checked = targets.map((target) => ({ target, why: gone ?? action.unavailable(target, seen) }));
+  const available = checked.filter(({ why }) => why === null).map(({ target }) => target);
+  const without = checked.flatMap(({ target, why }) => (why === null ? [] : [{ target, why }]));
+  return available.length === 0
     ? { action, targets, why: without[0]?.why ?? null, without: [] }
-    : { action, targets: able, why: null, without };
+    : { action, targets: available, why: null, without };
 }
 
 /** Returns the action's targets for the selected subjects, or an empty list unless it applies to all of them. */
-function targetsFor({ scope, system, many }: Action, subjects: readonly Subject[], seen: Seen): readonly Target[] {
+function targetsFor(
+  { scope, system, many }: Action,
+  subjects: readonly RowSubject[],
+  seen: StackState,
+): readonly Target[] {
   switch (scope) {
     case 'stack':
     case 'profile':
@@ -74,13 +83,13 @@ function targetsFor({ scope, system, many }: Action, subjects: readonly Subject[
 }
 
 /** A cluster target is named after its system. */
-const clusterOf = (system: System): Target => ({ name: system, system, member: null, container: null });
+const clusterOf = (system: SystemName): Target => ({ name: system, system, member: null, container: null });
 
 /** Lists every pair of an action and a single target. The command palette offers these in addition to key bindings. */
-export function everyDeed(
+export function listActionTargetPairs(
   actions: readonly Action[],
-  subjects: readonly Subject[],
-  seen: Seen,
+  subjects: readonly RowSubject[],
+  seen: StackState,
 ): readonly { readonly action: Action; readonly target: Target }[] {
   const known = new Set<string>();
   return actions.flatMap((action) =>
@@ -96,11 +105,11 @@ export function everyDeed(
 }
 
 /** Returns the offers that match the typed text, best first. Empty text returns all offers in their original order. */
-export function matching(offers: readonly Offer[], typed: string): readonly Offer[] {
+export function filterOffers(offers: readonly ActionOffer[], typed: string): readonly ActionOffer[] {
   if (typed === '') return offers;
   return offers
     .map((offer) => ({ offer, score: fuzzyScore(typed, `${offer.action.label} ${offer.action.scope}`) }))
-    .filter((entry): entry is { offer: Offer; score: number } => entry.score !== null)
+    .filter((entry): entry is { offer: ActionOffer; score: number } => entry.score !== null)
     .sort((a, b) => b.score - a.score)
     .map(({ offer }) => offer);
 }

@@ -1,14 +1,18 @@
 import { duration } from '../../base/format.ts';
 import type { ActionProgress } from '../../systems/kit/types.ts';
-import { hung, span } from '../../text/spans.ts';
-import { fill } from '../../text/text.ts';
-import { marked, type Panel, type PanelLine, panelOf } from '../frame/panel.ts';
-import type { Model } from '../frame/screen.ts';
+import { hangingIndentSpans, span } from '../../text/spans.ts';
+import { padToWidth } from '../../text/text.ts';
+import { markedPanelLines, type Panel, type PanelLine, panelOf } from '../frame/panel.ts';
+import type { ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
-import { titleOf } from './action-dialog.ts';
+import { actionTitleOf } from './action-dialog.ts';
 
 /** Renders an action's progress: its timed steps, scrolled to the newest, and its result. */
-export function progressPanel(layer: Extract<Layer, { kind: 'action-progress' }>, model: Model, room: number): Panel {
+export function progressPanel(
+  layer: Extract<Layer, { kind: 'action-progress' }>,
+  model: ScreenModel,
+  room: number,
+): Panel {
   const progress = model.actions?.progress ?? null;
   if (progress === null) {
     return panelOf({ title: [span('no action runs', 'faint')], text: [], top: 0, foot: [] }, model, room);
@@ -17,10 +21,10 @@ export function progressPanel(layer: Extract<Layer, { kind: 'action-progress' }>
   const text = progress.steps.flatMap((step) => stepLines(step, progress.startedAt, columns));
   return panelOf(
     {
-      title: titleOf(progress.action.label, progress.targets),
+      title: actionTitleOf(progress.action.label, progress.targets),
       text,
       top: layer.top,
-      foot: footOf(progress, model.now, columns),
+      foot: footerOf(progress, model.now, columns),
     },
     model,
     // Use about half the height, so that the action's effect stays visible above the panel.
@@ -34,22 +38,24 @@ function stepLines(
   columns: number,
 ): readonly PanelLine[] {
   const time = `+${((at - since) / 1000).toFixed(1)} s`;
-  return hung([span(`${fill(time, 8, 'right')}  `, 'faint')], text, columns).map((spans) => ({ spans }));
+  return hangingIndentSpans([span(`${padToWidth(time, 8, 'right')}  `, 'faint')], text, columns).map((spans) => ({
+    spans,
+  }));
 }
 
-function footOf(progress: ActionProgress, now: number, columns: number): readonly PanelLine[] {
+function footerOf(progress: ActionProgress, now: number, columns: number): readonly PanelLine[] {
   const { stage, startedAt, endedAt, result } = progress;
-  const passed = Math.max(0, (endedAt ?? now) - startedAt);
-  const took = endedAt === null ? `${Math.floor(passed / 1000)} s` : duration(passed);
+  const elapsedMs = Math.max(0, (endedAt ?? now) - startedAt);
+  const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : duration(elapsedMs);
   switch (stage) {
     case 'running':
       return [{ spans: [span(`runs for ${took}`, 'strong'), span(': Esc leaves it running', 'faint')] }];
     case 'stopping':
       return [{ spans: [span(`stops at the next safe point, ${took} so far`, 'strong')] }];
     case 'done':
-      return marked([span('✔', 'good')], `Done after ${took}: ${result ?? ''}`, columns);
+      return markedPanelLines([span('✔', 'good')], `Done after ${took}: ${result ?? ''}`, columns);
     case 'failed':
-      return marked([span('✖', 'bad')], `Failed after ${took}: ${result ?? ''}`, columns);
+      return markedPanelLines([span('✖', 'bad')], `Failed after ${took}: ${result ?? ''}`, columns);
     default:
       return stage satisfies never;
   }

@@ -1,4 +1,4 @@
-import type { Action, Preview, Target } from '../../systems/kit/types.ts';
+import type { Action, ActionPreview, Target } from '../../systems/kit/types.ts';
 
 /** The overlays that actions, connection strings and the doctor show on top of the overview. */
 export type ActionLayer =
@@ -6,7 +6,7 @@ export type ActionLayer =
   | {
       readonly kind: 'actions';
       readonly of: 'selection' | 'profiles';
-      readonly subjects: readonly Subject[];
+      readonly subjects: readonly RowSubject[];
       readonly index: number;
       readonly filter: string;
       /** In the profile menu, a loading or error message; null once the profiles have been loaded. */
@@ -39,7 +39,7 @@ export type ActionDialog = {
   /** One message for each selected target that is skipped, with the reason. */
   readonly left: readonly string[];
   /** The preview shown to the user; null while it is loading. */
-  readonly preview: Preview | null;
+  readonly preview: ActionPreview | null;
   /** Index of the selected choice. */
   readonly index: number;
   /** Scroll position: the first visible line of the preview. */
@@ -51,10 +51,10 @@ export type ActionDialog = {
 };
 
 /** The member or container that a row represents. */
-export type Subject = Target;
+export type RowSubject = Target;
 
 /** One entry in the action menu. */
-export type Offer = {
+export type ActionOffer = {
   readonly action: Action;
   /** The targets for which the action is available, or all selected targets if it is available for none. */
   readonly targets: readonly Target[];

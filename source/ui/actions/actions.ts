@@ -1,43 +1,45 @@
 import { bytes, list, plural } from '../../base/format.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
-import { clean, cut, fill, wrap } from '../../text/text.ts';
+import { padToWidth, sanitizeText, truncateEnd, wrap } from '../../text/text.ts';
 import { type Menu, menuOf } from '../frame/menu.ts';
-import type { Model } from '../frame/screen.ts';
+import type { ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
-import { matching, offersOn, profileOffers } from './action-offers.ts';
-import type { Offer } from './action-types.ts';
-import { readingText } from './state-actions.ts';
+import { filterOffers, offersOn, profileOffers } from './action-offers.ts';
+import type { ActionOffer } from './action-types.ts';
+import { loadingProfilesText } from './state-actions.ts';
 
 type MenuLayer = Extract<Layer, { kind: 'actions' }>;
 
 /** Returns the current menu entries in order. This is the only place where the menu evaluates availability. */
-export function offersIn(layer: MenuLayer, { actions, view }: Model): readonly Offer[] {
-  if (actions === null || view === null || layer.note === readingText) return [];
+export function offersIn(layer: MenuLayer, { actions, view }: ScreenModel): readonly ActionOffer[] {
+  if (actions === null || view === null || layer.note === loadingProfilesText) return [];
   const all =
     layer.of === 'profiles' ? profileOffers(actions.list(), view) : offersOn(actions.list(), layer.subjects, view);
-  return matching(all, layer.filter);
+  return filterOffers(all, layer.filter);
 }
 
 /** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
-export function actionsMenu(layer: MenuLayer, offers: readonly Offer[], model: Model, room: number): Menu {
+export function actionsMenu(layer: MenuLayer, offers: readonly ActionOffer[], model: ScreenModel, room: number): Menu {
   const inner = model.columns - 4;
-  const roomy = model.rows >= 20 || offers.length + 2 + mostDetails <= room;
-  const told = roomy ? detailLines(offers[layer.index], inner) : [];
+  const roomy = model.rows >= 20 || offers.length + 2 + detailLineCount <= room;
+  const selectedDetails = roomy ? detailLines(offers[layer.index], inner) : [];
   const name = Math.min(24, Math.max(12, ...offers.map(({ action }) => nameOf(action).length)));
   const rows = offers.map((offer, index): [Spans, Spans] => {
     const group = groupOf(offer);
     const repeated = index > 0 && groupOf(offers[index - 1] ?? offer) === group;
     const { does } = offer.action;
-    const end = endOf(offer, model);
+    const end = badgeOf(offer, model);
     const before: Spans = [
-      span(fill(repeated ? '' : group, 11), 'faint'),
-      span(`${fill(clean(nameOf(offer.action)), name)}  `, offer.why === null ? 'plain' : 'faint'),
+      span(padToWidth(repeated ? '' : group, 11), 'faint'),
+      span(`${padToWidth(sanitizeText(nameOf(offer.action)), name)}  `, offer.why === null ? 'plain' : 'faint'),
     ];
-    const words = profileWords(offer, model);
-    const sentence = words ?? does;
-    const after = cut(
-      clean(offer.why === null || (words !== null && runsNow(offer, model)) ? sentence : `not now: ${offer.why}`),
+    const summary = profileSummary(offer, model);
+    const sentence = summary ?? does;
+    const after = truncateEnd(
+      sanitizeText(
+        offer.why === null || (summary !== null && isRunningProfile(offer, model)) ? sentence : `not now: ${offer.why}`,
+      ),
       inner - spansWidth([...before, ...end]) - 1,
     );
     return [[...before, span(after, 'faint')], end];
@@ -47,18 +49,19 @@ export function actionsMenu(layer: MenuLayer, offers: readonly Offer[], model: M
     rows,
     layer.index,
     model,
-    room - told.length - (layer.note === null ? 0 : 1),
+    room - selectedDetails.length - (layer.note === null ? 0 : 1),
     'no action matches',
   );
-  const note = layer.note === null ? [] : [`  ${paintLine([span(clean(layer.note), 'faint')], inner, model.theme)}  `];
-  const details = told.map((text) => `  ${model.theme.paint.faint(fill(text, inner))}  `);
+  const note =
+    layer.note === null ? [] : [`  ${paintLine([span(sanitizeText(layer.note), 'faint')], inner, model.theme)}  `];
+  const details = selectedDetails.map((text) => `  ${model.theme.paint.faint(padToWidth(text, inner))}  `);
   return { ...menu, lines: [...menu.lines, ...note, ...details] };
 }
 
-const mostDetails = 2;
+const detailLineCount = 2;
 
 /** The full description of the selected entry, always with the same number of lines so that the layout does not shift. */
-function detailLines(offer: Offer | undefined, columns: number): readonly string[] {
+function detailLines(offer: ActionOffer | undefined, columns: number): readonly string[] {
   const text =
     offer === undefined
       ? ''
@@ -67,17 +70,17 @@ function detailLines(offer: Offer | undefined, columns: number): readonly string
           offer.why === null ? '' : `Not now: ${offer.why}.`,
           ...offer.without.map(({ target, why }) => `Not ${target.name}: ${why}.`),
         ].join(' ');
-  const lines = wrap(clean(text, 1_000).trim(), columns);
-  return Array.from({ length: mostDetails }, (_, index) => lines[index] ?? '');
+  const lines = wrap(sanitizeText(text, 1_000).trim(), columns);
+  return Array.from({ length: detailLineCount }, (_, index) => lines[index] ?? '');
 }
 
-function groupOf({ action, targets }: Offer): string {
+function groupOf({ action, targets }: ActionOffer): string {
   const system = targets[0]?.system ?? null;
   return action.scope === 'cluster' && system !== null ? systemTitle(system) : action.scope;
 }
 
 /** Describes a profile's container count, and its memory use if all are running. Null if the entry is not a profile. */
-function profileWords({ action }: Offer, { view }: Model): string | null {
+function profileSummary({ action }: ActionOffer, { view }: ScreenModel): string | null {
   const { services } = action;
   if (services === undefined || view === null) return null;
   const running = view.report.containers.filter(
@@ -91,27 +94,28 @@ function profileWords({ action }: Offer, { view }: Model): string | null {
 }
 
 /** The badge at the end of an entry, which marks the running profile or a destructive action. */
-function endOf(offer: Offer, model: Model): Spans {
-  if (runsNow(offer, model)) return [span('●', 'good'), span(' runs now')];
+function badgeOf(offer: ActionOffer, model: ScreenModel): Spans {
+  if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' runs now')];
   return offer.action.danger === 'destroys' ? [span('destroys', 'strong')] : [];
 }
 
-const runsNow = ({ action }: Offer, { view }: Model): boolean => action.id === `profile.${view?.report.profile}`;
+const isRunningProfile = ({ action }: ActionOffer, { view }: ScreenModel): boolean =>
+  action.id === `profile.${view?.report.profile}`;
 
 /** Strips the scope from the start of the label, because the group name already shows it. */
-const nameOf = ({ label, scope }: Offer['action']): string =>
+const nameOf = ({ label, scope }: ActionOffer['action']): string =>
   label.startsWith(`${scope} `) ? label.slice(scope.length + 1) : label;
 
-function titleOf({ of, subjects, filter }: MenuLayer, { view }: Model): Spans {
+function titleOf({ of, subjects, filter }: MenuLayer, { view }: ScreenModel): Spans {
   const stack = view?.report.stack ?? '';
   const names = subjects.map(({ name }) => name);
-  const whom = names.length > 1 ? `${names.length} marked: ${list(names)}` : (names[0] ?? stack);
+  const subjectLabel = names.length > 1 ? `${names.length} marked: ${list(names)}` : (names[0] ?? stack);
   return [
     span(of === 'profiles' ? 'Profiles' : 'Actions', 'strong'),
     span(' ── ', 'faint'),
-    span(clean(of === 'profiles' ? stack : whom)),
+    span(sanitizeText(of === 'profiles' ? stack : subjectLabel)),
     span('  : ', 'strong'),
-    span(clean(filter)),
+    span(sanitizeText(filter)),
     span('▏'),
   ];
 }

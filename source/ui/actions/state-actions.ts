@@ -1,14 +1,14 @@
-import { leaveIt } from '../../systems/kit/preview.ts';
-import type { Action, ActionProgress, Actions, Preview, Target } from '../../systems/kit/types.ts';
-import { clamp, closeTop, type Layer, layered, replaceTop, type Shown, type UiState } from '../layers.ts';
-import type { ActionDialog, Subject } from './action-types.ts';
+import { cancelChoice } from '../../systems/kit/preview.ts';
+import type { Action, ActionController, ActionPreview, ActionProgress, Target } from '../../systems/kit/types.ts';
+import { clamp, closeTop, type Layer, replaceTop, type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
+import type { ActionDialog, RowSubject } from './action-types.ts';
 
 /** Whether an action is running, or has ended but has not been dismissed. Null if there is no action. */
-export const actionStage = (progress: ActionProgress | null): Shown['action'] =>
+export const actionStage = (progress: ActionProgress | null): ScreenLayout['action'] =>
   progress === null ? null : progress.endedAt === null ? 'running' : 'ended';
 
 /** Returns a message if an action is running, which blocks drills and other actions; otherwise null. */
-export function actionRuns(actions: Pick<Actions, 'progress'> | null): string | null {
+export function runningActionReason(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   return progress === null || actionStage(progress) !== 'running'
     ? null
@@ -16,7 +16,7 @@ export function actionRuns(actions: Pick<Actions, 'progress'> | null): string | 
 }
 
 /** The message to print after exit about an action that was stopped because the user quit; null if there is no action. */
-export function leftText(actions: Pick<Actions, 'progress'> | null): string | null {
+export function actionExitMessage(actions: Pick<ActionController, 'progress'> | null): string | null {
   const progress = actions?.progress.get() ?? null;
   if (progress === null) return null;
   const { action, endedAt, result } = progress;
@@ -30,53 +30,53 @@ const overRows: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'de
 /** Whether the keys that act on a row currently have a row to act on. */
 export const isOverRows = ({ actions, layers }: UiState): boolean => actions && overRows.has(layers.at(-1)?.kind);
 
-const kinds: readonly Layer['kind'][] = ['actions', 'action-ask', 'action', 'action-progress'];
+const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-ask', 'action', 'action-progress'];
 
 /** Closes all action layers, so that they do not stack up. */
-const without = (state: UiState): UiState => ({
+const closeActionLayers = (state: UiState): UiState => ({
   ...state,
   typing: false,
-  layers: state.layers.filter(({ kind }) => !kinds.includes(kind)),
+  layers: state.layers.filter(({ kind }) => !actionLayerKinds.includes(kind)),
 });
 
 /** Returns the state without the action layers at the top of the layer stack. */
 export function beneathActions(state: UiState): UiState {
-  const last = state.layers.findLastIndex(({ kind }) => !kinds.includes(kind));
+  const last = state.layers.findLastIndex(({ kind }) => !actionLayerKinds.includes(kind));
   return { ...state, layers: state.layers.slice(0, last + 1) };
 }
 
 /** Handles `x` or `P`: opens the menu or, if an action is running or has just ended, toggles its progress panel. */
-export function pressedForActions(
+export function openActionMenu(
   state: UiState,
   of: 'selection' | 'profiles',
-  subjects: readonly Subject[],
-  stage: Shown['action'],
+  subjects: readonly RowSubject[],
+  stage: ScreenLayout['action'],
   note: string | null = null,
 ): UiState {
   const top = state.layers.at(-1)?.kind;
   if (stage !== null && top === 'action-progress') return closeTop(state);
-  if (stage !== null) return layered(without(state), { kind: 'action-progress', top: null, from: null });
-  return layered(without(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
+  if (stage !== null) return toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from: null });
+  return toggleLayer(closeActionLayers(state), { kind: 'actions', of, subjects, index: 0, filter: '', note });
 }
 
 /** The menu stays empty while this is shown: profiles come first, so an early Enter would pick the wrong entry. */
-export const readingText = 'reading the profiles of the compose file …';
+export const loadingProfilesText = 'reading the profiles of the compose file …';
 
 /** Records that loading the profiles has finished, with the error message if it failed. */
-export const profilesRead = (state: UiState, trouble: string | null): UiState => ({
+export const withProfilesLoaded = (state: UiState, errorMessage: string | null): UiState => ({
   ...state,
-  layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: trouble } : layer)),
+  layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: errorMessage } : layer)),
 });
 
 /** Opens the prompt for an action's input. */
-export const askedFor = (state: UiState, action: Action, targets: readonly Target[]): UiState =>
-  layered(state, { kind: 'action-ask', action, targets, typed: action.ask?.initial ?? '', trouble: null });
+export const openActionPrompt = (state: UiState, action: Action, targets: readonly Target[]): UiState =>
+  toggleLayer(state, { kind: 'action-ask', action, targets, typed: action.ask?.initial ?? '', trouble: null });
 
 /** Opens an action's confirmation dialog. `preview` is null while the preview is loading. */
-export const dialogOpened = (
+export const openActionDialog = (
   state: UiState,
   about: Pick<ActionDialog, 'action' | 'targets' | 'input' | 'left'>,
-  preview: Preview | null = null,
+  preview: ActionPreview | null = null,
 ): UiState => ({
   ...state,
   typing: false,
@@ -96,21 +96,21 @@ export const withDialog = (
 });
 
 /** The text to type to confirm a destructive action: the target's name, or the action and the number of targets. */
-export const confirmation = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>
+export const confirmationText = ({ action, targets }: Pick<ActionDialog, 'action' | 'targets'>): string =>
   targets.length === 1 ? (targets[0]?.name ?? '') : `${action.label.toLowerCase()} ${targets.length}`;
 
 /** Whether the dialog requires a typed confirmation. Also true while the preview is loading, because users type ahead. */
-export const wantsName = ({ action, preview }: Pick<ActionDialog, 'action' | 'preview'>): boolean =>
+export const needsTypedConfirmation = ({ action, preview }: Pick<ActionDialog, 'action' | 'preview'>): boolean =>
   action.danger === 'destroys' && (preview?.refused ?? null) === null;
 
 /** Handles Enter in the dialog. Returns the ID of the choice to run, or null with the dialog unchanged, in error or closed. */
-export function chosen(state: UiState, dialog: ActionDialog): { state: UiState; choice: string | null } {
+export function submitActionDialog(state: UiState, dialog: ActionDialog): { state: UiState; choice: string | null } {
   const { preview, index, typed } = dialog;
   const choice = preview?.choices[index];
   if (preview === null || preview.refused !== null || choice === undefined) return { state, choice: null };
-  if (choice.id === leaveIt.id) return { state: closeTop(state), choice: null };
-  const wanted = confirmation(dialog);
-  if (wantsName(dialog) && typed.trim() !== wanted) {
+  if (choice.id === cancelChoice.id) return { state: closeTop(state), choice: null };
+  const wanted = confirmationText(dialog);
+  if (needsTypedConfirmation(dialog) && typed.trim() !== wanted) {
     return {
       state: withDialog(state, dialog, { trouble: `that is not ${wanted}; nothing was started` }),
       choice: null,
@@ -120,24 +120,24 @@ export function chosen(state: UiState, dialog: ActionDialog): { state: UiState; 
 }
 
 /** After an action starts, replaces the action layers with its progress panel and clears the marks. */
-export const started = (state: UiState, from: ActionDialog): UiState => ({
-  ...layered(without(state), { kind: 'action-progress', top: null, from }),
+export const showActionProgress = (state: UiState, from: ActionDialog): UiState => ({
+  ...toggleLayer(closeActionLayers(state), { kind: 'action-progress', top: null, from }),
   marks: {},
 });
 
 /** Reopens the dialog with a fresh preview when the action did not start because the stack had changed. */
-export const askedAnew = (state: UiState, fresh: Preview): UiState => ({
+export const reopenActionDialog = (state: UiState, fresh: ActionPreview): UiState => ({
   ...state,
   layers: state.layers.map((layer) =>
     layer.kind === 'action-progress' && layer.from !== null
-      ? { ...layer.from, preview: fresh, index: 0, top: 0, typed: '', trouble: movedText }
+      ? { ...layer.from, preview: fresh, index: 0, top: 0, typed: '', trouble: stackChangedText }
       : layer,
   ),
 });
-const movedText = 'Things have moved since you looked, so nothing was started; above is what would happen now.';
+const stackChangedText = 'Things have moved since you looked, so nothing was started; above is what would happen now.';
 
 /** Moves the selection or scrolls in an action dialog or progress panel. Returns null for any other layer. */
-export function movedInAction(state: UiState, by: number, shown: Shown): UiState | null {
+export function moveInActionLayer(state: UiState, by: number, shown: ScreenLayout): UiState | null {
   const top = state.layers.at(-1);
   const last = Math.max(0, shown.lines - shown.page);
   if (top?.kind === 'action') {

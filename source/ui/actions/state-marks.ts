@@ -1,7 +1,7 @@
-import type { View } from '../../monitor/types.ts';
+import type { StackView } from '../../monitor/types.ts';
 import type { PaneId } from '../../systems/kit/pane.ts';
 import { subjectAt } from '../detail/subject.ts';
-import { type Shown, selectedKey, type UiState } from '../layers.ts';
+import { type ScreenLayout, selectedKey, type UiState } from '../layers.ts';
 
 /** The symbol before a marked row; the same as for a marked log line. */
 export const markSign = '*';
@@ -10,7 +10,7 @@ export const markSign = '*';
 export const marksOf = (state: UiState): readonly string[] => state.marks[state.pane] ?? [];
 
 /** Toggles the mark on the selected row. */
-export function marked(state: UiState, shown: Shown): UiState {
+export function toggleRowMark(state: UiState, shown: ScreenLayout): UiState {
   const key = selectedKey(state, shown.keys);
   if (key === undefined) return state;
   const before = marksOf(state);
@@ -18,7 +18,7 @@ export function marked(state: UiState, shown: Shown): UiState {
 }
 
 /** Clears all marks in the focused pane. */
-export const unmarked = (state: UiState): UiState => withMarks(state, []);
+export const clearRowMarks = (state: UiState): UiState => withMarks(state, []);
 
 const withMarks = (state: UiState, keys: readonly string[]): UiState => ({
   ...state,
@@ -26,7 +26,7 @@ const withMarks = (state: UiState, keys: readonly string[]): UiState => ({
 });
 
 /** Drops the marks of rows that no longer exist (filtered rows still exist). Returns the same state if nothing changed. */
-export function pruned(state: UiState, view: View): UiState {
+export function pruneRowMarks(state: UiState, view: StackView): UiState {
   const panes = Object.entries(state.marks) as [PaneId, readonly string[]][];
   const kept = panes.map(([pane, keys]) => [pane, keys.filter((key) => subjectAt(view, pane, key) !== null)] as const);
   const same = kept.every(([, keys], index) => keys.length === panes[index]?.[1].length);

@@ -1,8 +1,8 @@
-import { hung, paintLine, type Spans, span } from '../../text/spans.ts';
-import { clean, cut, fill } from '../../text/text.ts';
+import { hangingIndentSpans, paintLine, type Spans, span } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, truncateEnd } from '../../text/text.ts';
 import type { ActionLayer } from '../actions/action-types.ts';
 import { type Menu, menuOf } from '../frame/menu.ts';
-import type { Model } from '../frame/screen.ts';
+import type { ScreenModel } from '../frame/screen.ts';
 
 type Layer = Extract<ActionLayer, { kind: 'connections' }>;
 
@@ -10,28 +10,34 @@ type Layer = Extract<ActionLayer, { kind: 'connections' }>;
 const titleColumns = 30;
 
 /** Renders the connection strings at the bottom of the screen: the list, and the selected one in full, password redacted. */
-export function connectionsMenu(layer: Layer, model: Model, room: number): Menu {
+export function connectionsMenu(layer: Layer, model: ScreenModel, room: number): Menu {
   const { columns, theme } = model;
   const connections = model.connections ?? [];
   const inner = columns - 4;
   const rows = connections.map(({ title, shown }): readonly [Spans, Spans] => [
-    [span(`${fill(clean(title), titleColumns)} `), span(clean(shown.replaceAll('\n', ' ')), 'faint')],
+    [
+      span(`${padToWidth(sanitizeText(title), titleColumns)} `),
+      span(sanitizeText(shown.replaceAll('\n', ' ')), 'faint'),
+    ],
     [],
   ]);
   const chosen = connections[Math.min(layer.index, connections.length - 1)];
-  const told: readonly Spans[] =
+  const details: readonly Spans[] =
     layer.said !== null
       ? [[span(layer.said, 'strong')]]
       : chosen === undefined
         ? []
         : [
-            ...hung([], `For ${chosen.clients.join(', ')}:`, inner, 'faint'),
-            ...whole(chosen.shown, inner),
-            ...(chosen.note === null ? [] : hung([], chosen.note, inner, 'faint')),
+            ...hangingIndentSpans([], `For ${chosen.clients.join(', ')}:`, inner, 'faint'),
+            ...hardWrap(chosen.shown, inner),
+            ...(chosen.note === null ? [] : hangingIndentSpans([], chosen.note, inner, 'faint')),
           ];
   // Keep three lines for the list. The details may be truncated, because copying always takes the whole string.
-  const most = Math.max(1, room - 2 - Math.min(3, rows.length) - 1);
-  const below = told.length <= most ? told : [...told.slice(0, most - 1), unfinished(told[most - 1] ?? [], inner)];
+  const maxDetailLines = Math.max(1, room - 2 - Math.min(3, rows.length) - 1);
+  const below =
+    details.length <= maxDetailLines
+      ? details
+      : [...details.slice(0, maxDetailLines - 1), withEllipsis(details[maxDetailLines - 1] ?? [], inner)];
   const title = [
     span('Connection strings', 'strong'),
     span(' ── ', 'faint'),
@@ -45,13 +51,13 @@ export function connectionsMenu(layer: Layer, model: Model, room: number): Menu 
 }
 
 /** Appends an ellipsis to show that further lines were cut off. */
-const unfinished = (line: Spans, columns: number): Spans =>
-  line.map(({ text, style }) => span(cut(`${text} …`, columns), style));
+const withEllipsis = (line: Spans, columns: number): Spans =>
+  line.map(({ text, style }) => span(truncateEnd(`${text} …`, columns), style));
 
 /** Hard-wraps a connection string at the line width, because it has no spaces to break at. */
-function whole(text: string, columns: number): readonly Spans[] {
+function hardWrap(text: string, columns: number): readonly Spans[] {
   return text.split('\n').flatMap((line) => {
-    const letters = [...clean(line, 2_000)];
+    const letters = [...sanitizeText(line, 2_000)];
     const count = Math.max(1, Math.ceil(letters.length / columns));
     return Array.from({ length: count }, (_, index) => [
       span(letters.slice(index * columns, (index + 1) * columns).join('')),

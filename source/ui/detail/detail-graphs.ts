@@ -1,13 +1,13 @@
 import { bytes, count, none, percent, rate } from '../../base/format.ts';
-import type { System } from '../../base/topology.ts';
-import { figureOwner, figures, figuresIn } from '../../monitor/figures.ts';
-import type { Span as TimeSpan, View } from '../../monitor/types.ts';
-import type { Figure, Unit } from '../../systems/kit/figures.ts';
+import type { SystemName } from '../../base/topology.ts';
+import { metricOwnerOf, metricValuesOf, trackedMetrics } from '../../monitor/figures.ts';
+import type { StackView, GraphSpan as TimeSpan } from '../../monitor/types.ts';
+import type { MetricDefinition, MetricUnit } from '../../systems/kit/figures.ts';
 import type { Filter } from '../../text/filter.ts';
 import { type Plot, plot } from '../../text/graph.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';
-import { fill } from '../../text/text.ts';
-import { clock } from '../overview/timeline.ts';
+import { padToWidth } from '../../text/text.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
 
 const spanNames: Readonly<Record<TimeSpan, string>> = {
   '10m': '10 minutes',
@@ -17,7 +17,7 @@ const spanNames: Readonly<Record<TimeSpan, string>> = {
 const spanMs: Readonly<Record<TimeSpan, number>> = { '10m': 600_000, '2h': 7_200_000, '24h': 86_400_000 };
 
 /** For each unit, a compact number formatter and the suffix that follows the number. */
-const units: Readonly<Record<Unit, { readonly number: (value: number) => string; readonly after: string }>> = {
+const units: Readonly<Record<MetricUnit, { readonly number: (value: number) => string; readonly after: string }>> = {
   percent: { number: percent, after: ' %' },
   bytes: { number: bytes, after: '' },
   'bytes/s': { number: bytes, after: '/s' },
@@ -27,25 +27,25 @@ const units: Readonly<Record<Unit, { readonly number: (value: number) => string;
 };
 
 /** Formats a metric value for the detail screen: `2.0 %`, `1.2k/s`, `3.4 ms`. */
-export function written(value: number | null, unit: Unit): string {
+export function formatMetricValue(value: number | null, unit: MetricUnit): string {
   if (value === null) return none;
   const { number, after } = units[unit];
   return `${value === 0 ? '0' : number(value)}${after}`;
 }
 
 /** Formats a range such as `0.4 – 12 %`. Returns an empty string if both ends format the same. */
-function rangeOf(lowest: number, highest: number, unit: Unit): string {
+function rangeOf(lowest: number, highest: number, unit: MetricUnit): string {
   const { number, after } = units[unit];
-  const [low, high] = [lowest, highest].map((value) => (value === 0 ? '0' : number(value)));
-  return low === high ? '' : `  ${low} – ${high}${after}`;
+  const [low, graphHeight] = [lowest, highest].map((value) => (value === 0 ? '0' : number(value)));
+  return low === graphHeight ? '' : `  ${low} – ${graphHeight}${after}`;
 }
 
 /** The member or container whose metrics are graphed. */
 export type GraphOwner =
-  | { readonly system: System; readonly name: string }
+  | { readonly system: SystemName; readonly name: string }
   | { readonly system: null; readonly container: { readonly name: string; readonly id: string } };
 
-type Room = {
+type GraphArea = {
   readonly columns: number;
   /** Height of the whole view in lines. A taller view gets taller graphs. */
   readonly lines: number;
@@ -59,29 +59,29 @@ const axisColumns = 8;
 
 /** Draws a graph for each metric with data in the time span, side by side as width allows, all over the same period. */
 export function graphLines(
-  view: View,
-  of: readonly GraphOwner[],
+  view: StackView,
+  owners: readonly GraphOwner[],
   timeSpan: TimeSpan,
   filter: Filter,
-  room: Room,
+  area: GraphArea,
 ): readonly Spans[] {
   const title = `History ── ${spanNames[timeSpan]}`;
-  const beside = room.columns >= 108 ? 3 : room.columns >= 52 ? 2 : 1;
-  const columns = Math.floor((room.columns - 2 - gap * (beside - 1)) / beside);
-  const high = room.lines >= 44 ? 4 : room.lines >= 24 ? 3 : 2;
-  const graphs = of.flatMap((owner) => {
-    const name = owner.system === null ? figureOwner(owner.container) : owner.name;
+  const graphsPerRow = area.columns >= 108 ? 3 : area.columns >= 52 ? 2 : 1;
+  const columns = Math.floor((area.columns - 2 - gap * (graphsPerRow - 1)) / graphsPerRow);
+  const graphHeight = area.lines >= 44 ? 4 : area.lines >= 24 ? 3 : 2;
+  const graphs = owners.flatMap((owner) => {
+    const name = owner.system === null ? metricOwnerOf(owner.container) : owner.name;
     const kind = owner.system ?? 'containers';
-    const list: readonly Figure[] = figures[kind];
-    const latest = figuresIn(view.report, kind, name);
+    const list: readonly MetricDefinition[] = trackedMetrics[kind];
+    const latest = metricValuesOf(view.report, kind, name);
     return list.flatMap((figure, index) => {
       if (!filter.matches(`${title} ${figure.label}`)) return [];
       const graph = view.history.graph(`${figure.key}:${name}`, timeSpan);
       const drawn = plot(graph, {
         columns: columns - axisColumns,
-        lines: high,
+        lines: graphHeight,
         spanMs: spanMs[timeSpan],
-        braille: room.braille,
+        braille: area.braille,
         floor: figure.floor,
         level: figure.level ?? false,
         binary: figure.unit === 'bytes' || figure.unit === 'bytes/s',
@@ -91,13 +91,16 @@ export function graphLines(
   });
   const [first] = graphs;
   if (first === undefined) return [];
-  const rows = Array.from({ length: Math.ceil(graphs.length / beside) }, (_, row) =>
+  const rows = Array.from({ length: Math.ceil(graphs.length / graphsPerRow) }, (_, row) =>
     graphs
-      .slice(row * beside, (row + 1) * beside)
+      .slice(row * graphsPerRow, (row + 1) * graphsPerRow)
       .map(({ figure, drawn, value }) => oneGraph(figure, drawn, value, columns)),
   );
   return [
-    [span('History', 'strong'), span(` ── ${spanNames[timeSpan]} until ${clock(first.to).slice(0, 5)}`, 'faint')],
+    [
+      span('History', 'strong'),
+      span(` ── ${spanNames[timeSpan]} until ${formatTimeOfDay(first.to).slice(0, 5)}`, 'faint'),
+    ],
     ...rows.flatMap((row) => sideBySide(row, columns)),
     [],
   ];
@@ -107,15 +110,27 @@ export function graphLines(
  * Draws one graph: a heading with name, value and range, then the plot with its y-axis limits on the left. The value
  * comes from the latest response, as in the panes and the fields below; the plot may end a few seconds earlier.
  */
-function oneGraph({ label, unit }: Figure, drawn: Plot, value: number | null, columns: number): readonly Spans[] {
+function oneGraph(
+  { label, unit }: MetricDefinition,
+  drawn: Plot,
+  value: number | null,
+  columns: number,
+): readonly Spans[] {
   const { rows, scale, lowest, highest } = drawn;
-  const ends = [written(scale.top, unit), ...Array<string>(rows.length - 2).fill(''), written(scale.bottom, unit)];
-  const name = [span(label, 'strong'), span(`  ${written(value, unit)}`)];
+  const ends = [
+    formatMetricValue(scale.top, unit),
+    ...Array<string>(rows.length - 2).fill(''),
+    formatMetricValue(scale.bottom, unit),
+  ];
+  const name = [span(label, 'strong'), span(`  ${formatMetricValue(value, unit)}`)];
   const all = value === null ? [lowest, highest] : [lowest, highest, value];
   const range = span(rangeOf(Math.min(...all), Math.max(...all), unit), 'faint');
   return [
     spansWidth([...name, range]) > columns ? name : [...name, range],
-    ...rows.map((row, index) => [span(`${fill(ends[index] ?? '', axisColumns - 1, 'right')}│`, 'faint'), span(row)]),
+    ...rows.map((row, index) => [
+      span(`${padToWidth(ends[index] ?? '', axisColumns - 1, 'right')}│`, 'faint'),
+      span(row),
+    ]),
   ];
 }
 

@@ -1,12 +1,12 @@
-import { type FigureKind, figures } from '../../monitor/figures.ts';
-import type { Unit } from '../../systems/kit/figures.ts';
+import { type MetricKind, trackedMetrics } from '../../monitor/figures.ts';
+import type { MetricUnit } from '../../systems/kit/figures.ts';
 
 /** How to format a value. `time` is a duration in ms, `seconds` one in s, `moment` is epoch ms, `lsn` a WAL position. */
-export type FieldUnit = Unit | 'time' | 'seconds' | 'moment' | 'lsn' | 'role' | 'flags' | null;
-export type Field = { readonly name: string; readonly unit: FieldUnit };
+export type FieldUnit = MetricUnit | 'time' | 'seconds' | 'moment' | 'lsn' | 'role' | 'flags' | null;
+export type DetailField = { readonly name: string; readonly unit: FieldUnit };
 
 /** Unit suffixes of status field names. The suffix is removed from the label, and the unit is shown with the value. */
-const endings: readonly (readonly [RegExp, FieldUnit])[] = [
+const unitSuffixes: readonly (readonly [RegExp, FieldUnit])[] = [
   [/BytesPerSecond$/, 'bytes/s'],
   [/PerSecond$/, 'per-second'],
   [/Percent$/, 'percent'],
@@ -24,7 +24,7 @@ const units: Readonly<Record<string, FieldUnit>> = {
   flags: 'flags',
 };
 /** Words that are spelled differently on screen. */
-const words: Readonly<Record<string, string>> = {
+const displaySpellings: Readonly<Record<string, string>> = {
   db: 'database',
   dcs: 'DCS',
   lsn: 'LSN',
@@ -37,17 +37,17 @@ const words: Readonly<Record<string, string>> = {
  * Returns the label and unit of a status field, from its metric or else its path (`memoryLimitBytes` becomes `memory
  * limit`). `kind` is the system that the status belongs to, or null for an item of a nested list.
  */
-export function fieldOf(path: string, kind: FigureKind | null): Field {
-  const figure = kind === null ? undefined : figures[kind].find(({ field }) => field === path);
-  if (figure !== undefined) return { name: figure.label, unit: figure.unit };
+export function describeField(path: string, kind: MetricKind | null): DetailField {
+  const metric = kind === null ? undefined : trackedMetrics[kind].find(({ field }) => field === path);
+  if (metric !== undefined) return { name: metric.label, unit: metric.unit };
   // Tag names are user-defined, so they are shown unchanged.
   if (path.startsWith('tags.')) return { name: `tag ${path.slice('tags.'.length)}`, unit: null };
-  const own = path.slice(path.lastIndexOf('.') + 1);
-  const ending = endings.find(([end]) => end.test(own));
+  const lastSegment = path.slice(path.lastIndexOf('.') + 1);
+  const ending = unitSuffixes.find(([end]) => end.test(lastSegment));
   const named = ending === undefined ? path : path.replace(ending[0], '');
   const name = named
     .split(/\.|(?=[A-Z])/)
-    .map((word) => words[word.toLowerCase()] ?? word.toLowerCase())
+    .map((word) => displaySpellings[word.toLowerCase()] ?? word.toLowerCase())
     .join(' ');
-  return { name, unit: ending?.[1] ?? units[own] ?? null };
+  return { name, unit: ending?.[1] ?? units[lastSegment] ?? null };
 }

@@ -1,14 +1,14 @@
-import type { System } from '../../base/topology.ts';
-import type { View } from '../../monitor/types.ts';
-import type { Probed } from '../../stack/snapshot.ts';
+import type { SystemName } from '../../base/topology.ts';
+import type { StackView } from '../../monitor/types.ts';
+import type { ProbedMember } from '../../stack/snapshot.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { memberOf, type PaneId } from '../../systems/kit/pane.ts';
-import type { Subject } from '../actions/action-types.ts';
-import { eventIdOf, type Shown, selectedKey, type UiState } from '../layers.ts';
-import { keyOf } from '../overview/containers.ts';
+import type { RowSubject } from '../actions/action-types.ts';
+import { eventIdOf, type ScreenLayout, selectedKey, type UiState } from '../layers.ts';
+import { containerKeyOf } from '../overview/containers.ts';
 
 /** Returns the targets of a key press: the marked rows in marking order, or else the selected row. May be empty. */
-export function subjectsOf(state: UiState, shown: Shown, view: View | null): readonly Subject[] {
+export function subjectsOf(state: UiState, shown: ScreenLayout, view: StackView | null): readonly RowSubject[] {
   if (view === null) return [];
   const marked = state.layers.length === 0 ? (state.marks[state.pane] ?? []) : [];
   const subjects =
@@ -17,19 +17,22 @@ export function subjectsOf(state: UiState, shown: Shown, view: View | null): rea
 }
 
 /** Returns the selected subject of a pane, the timeline or an overlay, or the service of a single-service log; or null. */
-export function selectedSubject(state: UiState, shown: Shown, view: View | null): Subject | null {
+export function selectedSubject(state: UiState, shown: ScreenLayout, view: StackView | null): RowSubject | null {
   if (view === null) return null;
   const top = state.layers.at(-1);
   if (top?.kind === 'log') {
     const [service, ...others] = top.services ?? [];
     return service === undefined || others.length > 0 ? null : subjectNamed(view, service);
   }
-  const place = placeOf(state, shown);
+  const place = selectedRowOf(state, shown);
   return place === null ? null : subjectAt(view, place.pane, place.key);
 }
 
 /** Returns the pane and row key of the selection, also from a layer opened from a pane. Null if nothing is selected. */
-export function placeOf(state: UiState, shown: Shown): { readonly pane: PaneId; readonly key: string } | null {
+export function selectedRowOf(
+  state: UiState,
+  shown: ScreenLayout,
+): { readonly pane: PaneId; readonly key: string } | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'detail') return { pane: top.pane, key: top.key };
   const pane = top?.kind === 'events' ? 'timeline' : state.pane;
@@ -38,14 +41,14 @@ export function placeOf(state: UiState, shown: Shown): { readonly pane: PaneId; 
 }
 
 /** Returns the member or container that a row refers to, or null if it has none or no longer exists. */
-export function subjectAt(view: View, pane: PaneId, key: string): Subject | null {
+export function subjectAt(view: StackView, pane: PaneId, key: string): RowSubject | null {
   const { snapshot } = view;
   if (pane === 'timeline') {
     const event = view.events.find(({ id }) => String(id) === eventIdOf(key));
     return event?.subject == null ? null : subjectNamed(view, event.subject);
   }
   if (pane === 'containers') {
-    const row = snapshot.containers.find((container) => keyOf(container) === key);
+    const row = snapshot.containers.find((container) => containerKeyOf(container) === key);
     return row === undefined ? null : containerSubject(view, row);
   }
   const { system, name } = memberOf(key);
@@ -54,11 +57,11 @@ export function subjectAt(view: View, pane: PaneId, key: string): Subject | null
 }
 
 /** Returns a subject for every container, including the member that runs in it. */
-export const everybody = (view: View): readonly Subject[] =>
+export const allSubjects = (view: StackView): readonly RowSubject[] =>
   view.snapshot.containers.map((row) => containerSubject(view, row));
 
 /** Finds a subject by member, service or container name, as used in events and logs. */
-function subjectNamed(view: View, name: string): Subject | null {
+function subjectNamed(view: StackView, name: string): RowSubject | null {
   for (const system of systemNames) {
     const member = membersOf(view, system).find((one) => one.name === name);
     if (member !== undefined) return memberSubject(system, member);
@@ -70,23 +73,24 @@ function subjectNamed(view: View, name: string): Subject | null {
   return row === undefined ? null : containerSubject(view, row);
 }
 
-type Row = View['snapshot']['containers'][number];
+type Row = StackView['snapshot']['containers'][number];
 
-function containerSubject(view: View, row: Row): Subject {
-  const container = keyOf(row);
+function containerSubject(view: StackView, row: Row): RowSubject {
+  const container = containerKeyOf(row);
   const system = systemNames.find((one) => one === row.role) ?? null;
   const member = system === null ? undefined : membersOf(view, system).find((one) => one.container === row.name);
   if (system !== null && member !== undefined) return memberSubject(system, member);
-  const namesakes = view.snapshot.containers.filter(({ service }) => service === row.service);
-  const name = row.replica ?? (row.service !== null && namesakes.length === 1 ? row.service : container);
+  const sameService = view.snapshot.containers.filter(({ service }) => service === row.service);
+  const name = row.replica ?? (row.service !== null && sameService.length === 1 ? row.service : container);
   return { name, system, member: null, container };
 }
 
-const memberSubject = (system: System, { name, container }: Probed<unknown>): Subject => ({
+const memberSubject = (system: SystemName, { name, container }: ProbedMember<unknown>): RowSubject => ({
   name,
   system,
   member: name,
   container,
 });
 
-const membersOf = ({ snapshot }: View, system: System): readonly Probed<unknown>[] => snapshot[system] ?? [];
+const membersOf = ({ snapshot }: StackView, system: SystemName): readonly ProbedMember<unknown>[] =>
+  snapshot[system] ?? [];

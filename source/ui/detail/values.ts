@@ -1,33 +1,37 @@
 import { age, count, elapsed, none, roleName } from '../../base/format.ts';
-import type { FigureKind } from '../../monitor/figures.ts';
-import { written } from './detail-graphs.ts';
-import { type FieldUnit, fieldOf } from './fields.ts';
+import type { MetricKind } from '../../monitor/figures.ts';
+import { formatMetricValue } from './detail-graphs.ts';
+import { describeField, type FieldUnit } from './fields.ts';
 
 /** A name and value shown as one line of the detail screen. */
-export type Entry = readonly [name: string, value: string];
-export type Table = {
+export type DetailEntry = readonly [name: string, value: string];
+export type DetailTable = {
   readonly name: string;
   readonly fields: readonly string[];
   readonly rows: readonly (readonly string[])[];
 };
 /** A titled group of entries. `note` is shown next to the title. */
-export type Block = { readonly title: string; readonly note?: string; readonly entries: readonly (Entry | Table)[] };
+export type DetailBlock = {
+  readonly title: string;
+  readonly note?: string;
+  readonly entries: readonly (DetailEntry | DetailTable)[];
+};
 
 /** `kind` is the system the status belongs to, or null for a nested list item. `note` is shown next to the title. */
-type Source = { readonly now: number; readonly kind: FigureKind | null; readonly note?: string };
+type BlockOptions = { readonly now: number; readonly kind: MetricKind | null; readonly note?: string };
 
 /**
  * Converts any object into blocks with readable labels, keeping the field order. A list of flat objects becomes a
  * table. A list of nested objects becomes one block per item.
  */
-export function blocksFor(title: string, value: object, { now, kind, note }: Source): readonly Block[] {
-  const entries: (Entry | Table)[] = [];
-  const below: Block[] = [];
+export function blocksFor(title: string, value: object, { now, kind, note }: BlockOptions): readonly DetailBlock[] {
+  const entries: (DetailEntry | DetailTable)[] = [];
+  const below: DetailBlock[] = [];
   const visit = (path: string, item: unknown): void => {
-    const { name, unit } = fieldOf(path, kind);
-    if (!Array.isArray(item) || item.length === 0 || item.every(isPlain)) {
+    const { name, unit } = describeField(path, kind);
+    if (!Array.isArray(item) || item.length === 0 || item.every(isPrimitive)) {
       if (typeof item !== 'object' || item === null || Array.isArray(item))
-        entries.push([name, shown(item, unit, now)]);
+        entries.push([name, formatFieldValue(item, unit, now)]);
       else for (const [key, inner] of Object.entries(item)) visit(`${path}.${key}`, inner);
     } else if (item.every(isFlat)) {
       entries.push(tableOf(name, item, now));
@@ -41,20 +45,20 @@ export function blocksFor(title: string, value: object, { now, kind, note }: Sou
   return [{ title, ...(note === undefined ? {} : { note }), entries }, ...below];
 }
 
-const isPlain = (item: unknown): boolean => typeof item !== 'object' || item === null;
+const isPrimitive = (item: unknown): boolean => typeof item !== 'object' || item === null;
 const isFlat = (item: unknown): item is object =>
   typeof item === 'object' &&
   item !== null &&
-  Object.values(item).every((inner) => isPlain(inner) || (Array.isArray(inner) && inner.every(isPlain)));
+  Object.values(item).every((inner) => isPrimitive(inner) || (Array.isArray(inner) && inner.every(isPrimitive)));
 
 const nameOf = (item: object, index: number): string =>
   'name' in item && typeof item.name === 'string' ? item.name : String(index + 1);
 
-function tableOf(name: string, items: readonly object[], now: number): Table {
+function tableOf(name: string, items: readonly object[], now: number): DetailTable {
   const keys = [...new Set(items.flatMap((item) => Object.keys(item)))];
-  const fields = keys.map((key) => fieldOf(key, null));
+  const fields = keys.map((key) => describeField(key, null));
   const cell = (item: object, index: number) =>
-    shown((item as Record<string, unknown>)[keys[index] ?? ''], fields[index]?.unit ?? null, now);
+    formatFieldValue((item as Record<string, unknown>)[keys[index] ?? ''], fields[index]?.unit ?? null, now);
   return {
     name,
     fields: fields.map((field) => field.name),
@@ -63,10 +67,11 @@ function tableOf(name: string, items: readonly object[], now: number): Table {
 }
 
 /** Formats a field value: `192M`, `3.9 %`, `yes`. Timestamps are followed by their age. */
-export function shown(value: unknown, unit: FieldUnit, now: number): string {
+export function formatFieldValue(value: unknown, unit: FieldUnit, now: number): string {
   if (value === null || value === undefined) return none;
   if (value === '') return '(empty)';
-  if (Array.isArray(value)) return value.length === 0 ? 'none' : value.map((item) => shown(item, unit, now)).join(', ');
+  if (Array.isArray(value))
+    return value.length === 0 ? 'none' : value.map((item) => formatFieldValue(item, unit, now)).join(', ');
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value !== 'number')
     return unit === 'role' || (unit === 'flags' && value === 'slave') ? roleName(String(value)) : String(value);
@@ -84,7 +89,7 @@ export function shown(value: unknown, unit: FieldUnit, now: number): string {
     case null:
       return Number.isInteger(value) ? count(value) : String(Number(value.toPrecision(3)));
     default:
-      return written(value, unit);
+      return formatMetricValue(value, unit);
   }
 }
 

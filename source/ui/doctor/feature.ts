@@ -1,11 +1,11 @@
-import { actionRuns } from '../actions/state-actions.ts';
-import { drillRuns } from '../drills/state-drills.ts';
+import { runningActionReason } from '../actions/state-actions.ts';
+import { drillBusyReason } from '../drills/state-drills.ts';
 import type { Feature } from '../feature.ts';
-import { layered, type UiState } from '../layers.ts';
+import { toggleLayer, type UiState } from '../layers.ts';
 
 /** The delays below let transient problems clear first and limit reruns, because the doctor costs more than the UI. */
-const settledMs = 4_000;
-const againMs = 30_000;
+const autoRunDelayMs = 4_000;
+const minAutoRunIntervalMs = 30_000;
 
 const isOpen = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'doctor';
 
@@ -17,7 +17,7 @@ export const doctorFeature: Feature = {
   keys: {
     doctor: {
       there: ({ doctor }) => doctor,
-      reduce: (state) => layered(state, { kind: 'doctor', top: 0, filter: '' }),
+      reduce: (state) => toggleLayer(state, { kind: 'doctor', top: 0, filter: '' }),
     },
   },
   hands: ({ means, monitor: { store }, clock, state, redraw }) => {
@@ -26,22 +26,23 @@ export const doctorFeature: Feature = {
     const examine = (): void => {
       doctor?.examine().catch(() => {});
     };
-    let since: number | null = null;
-    let looked = false;
-    let lookedAt = -Infinity;
-    const look = (): void => {
+    let unhealthySince: number | null = null;
+    let hasAutoRun = false;
+    let lastAutoRunAt = -Infinity;
+    const autoRunIfDue = (): void => {
       const level = store.get()?.report.verdict.level ?? 'ok';
       const now = clock.now();
       if (level === 'ok') {
-        since = null;
-        looked = false;
+        unhealthySince = null;
+        hasAutoRun = false;
         return;
       }
-      since ??= now;
-      const busy = (drillRuns(drills) ?? actionRuns(actions)) !== null;
-      if (looked || now - since < settledMs || now - lookedAt < againMs || busy) return;
-      looked = true;
-      lookedAt = now;
+      unhealthySince ??= now;
+      const busy = (drillBusyReason(drills) ?? runningActionReason(actions)) !== null;
+      if (hasAutoRun || now - unhealthySince < autoRunDelayMs || now - lastAutoRunAt < minAutoRunIntervalMs || busy)
+        return;
+      hasAutoRun = true;
+      lastAutoRunAt = now;
       examine();
     };
     return {
@@ -54,9 +55,9 @@ export const doctorFeature: Feature = {
       },
       begin() {
         if (doctor === null) return;
-        const unsubscribe = [store.subscribe(look), doctor.latest.subscribe(redraw)];
+        const unsubscribe = [store.subscribe(autoRunIfDue), doctor.latest.subscribe(redraw)];
         return () => {
-          for (const leave of unsubscribe) leave();
+          for (const stop of unsubscribe) stop();
         };
       },
     };

@@ -1,50 +1,50 @@
 import { measuredSystems } from '../../drills/measured.ts';
-import { limit, span as range, seconds } from '../../drills/words.ts';
+import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/words.ts';
 import type {
-  Counts,
   DrillProgress,
   DrillReport,
-  Lane,
-  Measured,
+  MeasuredSystem,
   Phases,
   Prediction,
+  WriteCounts,
+  WriteLane,
 } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { type Span, type Spans, span } from '../../text/spans.ts';
-import { type Column, section } from '../../text/table.ts';
-import { ticking } from './drill-words.ts';
+import { type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { type Column, createTableSection } from '../../text/table.ts';
+import { formatTimer } from './drill-words.ts';
 
 /** The measurements of one system in a running or finished drill. */
-export type Row = {
-  readonly system: Measured;
+export type DrillSystemRow = {
+  readonly system: MeasuredSystem;
   readonly phases: Phases;
   readonly predicted: Prediction | undefined;
   readonly targetMs: number;
   /** Time since the fault was injected. Null before the injection and after the drill has ended. */
   readonly elapsedMs: number | null;
   readonly over: boolean;
-  readonly lane: Lane | undefined;
-  readonly counts: Counts | undefined;
+  readonly lane: WriteLane | undefined;
+  readonly counts: WriteCounts | undefined;
 };
 
-const order = ['detectedMs', 'electedMs', 'writableMs', 'redundantMs'] as const;
-type Phase = (typeof order)[number];
+const phaseOrder = ['detectedMs', 'electedMs', 'writableMs', 'redundantMs'] as const;
+type Phase = (typeof phaseOrder)[number];
 
 /**
  * A completed phase shows its time. The pending phase and the writable phase (the drill's main result) show a running
  * timer. A skipped phase (for example, no election was needed) shows a dash, and a later phase shows a dot.
  */
-function phaseCell({ phases, elapsedMs, over }: Row, phase: Phase): Span {
+function phaseCell({ phases, elapsedMs, over }: DrillSystemRow, phase: Phase): TextSpan {
   const at = phases[phase];
-  if (at !== null) return span(seconds(at), phase === 'writableMs' ? 'good' : 'plain');
-  const index = order.indexOf(phase);
-  const waitedFor = order.findLastIndex((earlier) => phases[earlier] !== null) + 1;
-  if (over || index < waitedFor) return span('–', 'faint');
-  const ticks = elapsedMs !== null && (index === waitedFor || phase === 'writableMs');
-  return ticks ? span(`${ticking(elapsedMs)}…`, 'strong') : span('·', 'faint');
+  if (at !== null) return span(formatDrillDuration(at), phase === 'writableMs' ? 'good' : 'plain');
+  const index = phaseOrder.indexOf(phase);
+  const pendingIndex = phaseOrder.findLastIndex((earlier) => phases[earlier] !== null) + 1;
+  if (over || index < pendingIndex) return span('–', 'faint');
+  const ticks = elapsedMs !== null && (index === pendingIndex || phase === 'writableMs');
+  return ticks ? span(`${formatTimer(elapsedMs)}…`, 'strong') : span('·', 'faint');
 }
 
-const phaseColumn = (phase: Phase, title: string, keep: number): Column<Row> => ({
+const phaseColumn = (phase: Phase, title: string, keep: number): Column<DrillSystemRow> => ({
   id: phase,
   title,
   kind: 'figure',
@@ -53,7 +53,7 @@ const phaseColumn = (phase: Phase, title: string, keep: number): Column<Row> => 
   cell: (row) => phaseCell(row, phase),
 });
 
-const columnsOf: readonly Column<Row>[] = [
+const phaseTableColumns: readonly Column<DrillSystemRow>[] = [
   {
     id: 'system',
     title: 'AFTER',
@@ -80,24 +80,24 @@ const columnsOf: readonly Column<Row>[] = [
     kind: 'figure',
     width: 6,
     keep: 3,
-    cell: ({ targetMs }) => limit(targetMs),
+    cell: ({ targetMs }) => formatTimeLimit(targetMs),
   },
 ];
 
-const never: Phases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
+const noPhasesReached: Phases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
 
 /** Returns a row for each system that a running drill measures. */
-export function rowsFor(
+export function drillRowsFromProgress(
   { plan, phases, injectedAt, stage, lanes, counts }: DrillProgress,
   now: number,
-): readonly Row[] {
+): readonly DrillSystemRow[] {
   return measuredSystems().flatMap((system) => {
     const expected = plan.drill.expects[system];
     if (expected === undefined) return [];
     const over = stage === 'done';
     return {
       system,
-      phases: phases[system] ?? never,
+      phases: phases[system] ?? noPhasesReached,
       predicted: plan.predictions[system],
       targetMs: expected.targetMs,
       over,
@@ -109,13 +109,13 @@ export function rowsFor(
 }
 
 /** Returns a row for each system in a finished drill's report. */
-export const rowsOf = ({ systems }: DrillReport): readonly Row[] =>
+export const drillRowsFromReport = ({ systems }: DrillReport): readonly DrillSystemRow[] =>
   systems.map((result) => ({ ...result, over: true, elapsedMs: null, counts: result.writes }));
 
 /** Draws the table of each system's phases, with running timers and the predicted downtime. */
-export function phaseLines(rows: readonly Row[], columns: number): readonly Spans[] {
-  const table = section({
-    columns: columnsOf,
+export function phaseLines(rows: readonly DrillSystemRow[], columns: number): readonly Spans[] {
+  const table = createTableSection({
+    columns: phaseTableColumns,
     rows,
     key: ({ system }) => system,
     trouble: () => null,
@@ -126,12 +126,12 @@ export function phaseLines(rows: readonly Row[], columns: number): readonly Span
 }
 
 /** Returns a warning for each system whose downtime exceeds the prediction, noting if it also exceeds the target. */
-export function overLines(rows: readonly Row[]): readonly Spans[] {
+export function overPredictionLines(rows: readonly DrillSystemRow[]): readonly Spans[] {
   return rows.flatMap(({ system, phases, predicted, targetMs, elapsedMs }): Spans[] => {
     const took = phases.writableMs ?? elapsedMs;
     if (predicted === undefined || predicted.maxMs === 0 || took === null || took <= predicted.maxMs) return [];
-    const target = targetMs > 0 && took > targetMs ? `, and over its target of ${limit(targetMs)}` : '';
-    const over = `${phases.writableMs === null ? 'is' : 'was'} ${ticking(took - predicted.maxMs)} over the prediction`;
+    const target = targetMs > 0 && took > targetMs ? `, and over its target of ${formatTimeLimit(targetMs)}` : '';
+    const over = `${phases.writableMs === null ? 'is' : 'was'} ${formatTimer(took - predicted.maxMs)} over the prediction`;
     return [[span('▲', 'warning'), span(` ${systemTitle(system)} ${over}${target}`, 'strong')]];
   });
 }

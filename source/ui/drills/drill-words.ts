@@ -1,17 +1,17 @@
 import { list } from '../../base/format.ts';
-import type { System } from '../../base/topology.ts';
-import { requestCalled } from '../../drills/requests.ts';
-import { limit } from '../../drills/words.ts';
+import type { SystemName } from '../../base/topology.ts';
+import { findRequestFault } from '../../drills/requests.ts';
+import { formatTimeLimit } from '../../drills/words.ts';
 import { holdDownMs } from '../../systems/kit/drills/durations.ts';
-import { faultName, isNetworkFault, takesAway } from '../../systems/kit/drills/fault-kinds.ts';
-import type { Drill, DrillPlan, Fault, Stage, Target } from '../../systems/kit/drills/types.ts';
-import { systemCalled, systemTitle } from '../../systems/systems.ts';
+import { faultName, isNetworkFault, makesUnavailable } from '../../systems/kit/drills/fault-kinds.ts';
+import type { Drill, DrillPlan, DrillStage, DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
+import { systemByName, systemTitle } from '../../systems/systems.ts';
 
 /** Formats a running timer in tenths of a second: `12.3 s`. */
-export const ticking = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
+export const formatTimer = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
 
 /** The label shown during each stage of a drill. */
-export const stageNames: Readonly<Record<Stage, string>> = {
+export const stageNames: Readonly<Record<DrillStage, string>> = {
   preparing: 'preparing',
   writing: 'writing before the fault',
   breaking: 'breaking it',
@@ -22,14 +22,16 @@ export const stageNames: Readonly<Record<Stage, string>> = {
 };
 
 /** Returns one sentence per fault that describes exactly what it does to its targets. */
-export const statements = ({ breaks }: DrillPlan): readonly string[] =>
+export const describeFaults = ({ breaks }: DrillPlan): readonly string[] =>
   breaks.filter(({ targets }) => targets.length > 0).map(({ fault, targets }) => faultSentence(fault, targets));
 
-function faultSentence(fault: Fault, targets: readonly Target[]): string {
-  const who = list(targets.map(({ name }) => name));
+function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
+  const memberNames = list(targets.map(({ name }) => name));
   const containers = list(targets.map(({ container }) => container));
   const named =
-    containers === who ? who : `${who} (${targets.length === 1 ? 'container' : 'containers'} ${containers})`;
+    containers === memberNames
+      ? memberNames
+      : `${memberNames} (${targets.length === 1 ? 'container' : 'containers'} ${containers})`;
   switch (fault.kind) {
     case 'kill':
       return `Kills ${named} with SIGKILL.`;
@@ -50,30 +52,30 @@ function faultSentence(fault: Fault, targets: readonly Target[]): string {
     case 'rate':
       return `Lets ${named} send no more than ${fault.kbit} kbit/s.`;
     default:
-      return requestCalled(fault.kind)?.request.does(named) ?? `Does ${fault.kind} to ${named}.`;
+      return findRequestFault(fault.kind)?.request.does(named) ?? `Does ${fault.kind} to ${named}.`;
   }
 }
 
 /** Describes when the drill's faults are healed. */
-export function healing(drill: Drill, predictions: DrillPlan['predictions']): string {
+export function describeHealing(drill: Drill, predictions: DrillPlan['predictions']): string {
   const { hold } = drill;
   if (hold === 'none') return 'Nothing has to be mended afterwards.';
   const when =
     hold === 'recovered'
       ? `as soon as writes go on, at the latest after ${Math.ceil(holdDownMs({ drill, predictions }) / 1000)} s`
-      : `after ${limit(hold.ms)}`;
+      : `after ${formatTimeLimit(hold.ms)}`;
   return `Healed by itself ${when}, even if paws-top is killed meanwhile.`;
 }
 
-type Left = { readonly system: System; readonly now: number; readonly taken: number };
+type ToleranceUsage = { readonly system: SystemName; readonly now: number; readonly taken: number };
 
 /** For each affected system, returns how many more members it can lose now and how many the drill takes down. */
-function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly Left[] {
-  const touched = new Map<System, Set<string>>();
+function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly ToleranceUsage[] {
+  const touched = new Map<SystemName, Set<string>>();
   for (const { fault, targets } of breaks) {
     for (const { system, name } of targets) {
       const taken = touched.get(system) ?? new Set();
-      touched.set(system, takesAway(fault) || fault.kind === 'crash' ? taken.add(name) : taken);
+      touched.set(system, makesUnavailable(fault) || fault.kind === 'crash' ? taken.add(name) : taken);
     }
   }
   return [...touched].flatMap(([system, { size }]) => {
@@ -86,7 +88,7 @@ function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly Left[] {
 export const toleranceText = (plan: DrillPlan): string =>
   toleranceLeft(plan)
     .map(
-      ({ system, now, taken }) => `${systemCalled(system)?.short ?? system} ${taken > now ? '✖' : `−${now - taken}`}`,
+      ({ system, now, taken }) => `${systemByName(system)?.short ?? system} ${taken > now ? '✖' : `−${now - taken}`}`,
     )
     .join('  ');
 
@@ -100,21 +102,21 @@ export const toleranceSentences = (plan: DrillPlan): readonly string[] =>
   });
 
 /** Returns the system that a drill targets, or null if it targets several. */
-export function systemOf({ breaks, drill }: DrillPlan): System | null {
+export function drillTargetSystem({ breaks, drill }: DrillPlan): SystemName | null {
   const all = new Set([
     ...breaks.flatMap(({ targets }) => targets.map(({ system }) => system)),
-    ...drill.breaks.flatMap(({ target }) => (typeof target === 'string' ? [target.split('.')[0] as System] : [])),
+    ...drill.breaks.flatMap(({ target }) => (typeof target === 'string' ? [target.split('.')[0] as SystemName] : [])),
   ]);
   const [only, ...others] = all;
   return only === undefined || others.length > 0 ? null : only;
 }
 
 /** Summarizes a plan's faults: `kill of patroni2`, `kill of etcd1, patroni2 and redis3`, `delay of 100 ms on patroni1`. */
-export function faultWords({ breaks }: DrillPlan): string {
+export function summarizeFaults({ breaks }: DrillPlan): string {
   const byFault = new Map<string, string[]>();
   for (const { fault, targets } of breaks) {
-    const what = `${faultName(fault)} ${isNetworkFault(fault) ? 'on' : 'of'}`;
-    byFault.set(what, [...(byFault.get(what) ?? []), ...targets.map(({ name }) => name)]);
+    const prefix = `${faultName(fault)} ${isNetworkFault(fault) ? 'on' : 'of'}`;
+    byFault.set(prefix, [...(byFault.get(prefix) ?? []), ...targets.map(({ name }) => name)]);
   }
-  return [...byFault].map(([what, names]) => `${what} ${list(names)}`).join('; ');
+  return [...byFault].map(([prefix, names]) => `${prefix} ${list(names)}`).join('; ');
 }

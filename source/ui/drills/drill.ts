@@ -1,28 +1,34 @@
 import { count, plural } from '../../base/format.ts';
-import type { Counts, DrillProgress, DrillReport } from '../../systems/kit/drills/types.ts';
+import type { DrillProgress, DrillReport, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { frameLines, insideOf } from '../../text/box.ts';
+import { frameInnerSize, frameLines } from '../../text/box.ts';
 import { joinSpans, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
-import { clean, fill, wrap } from '../../text/text.ts';
-import { laneGroup, laneLegend, laneSpans } from '../frame/lane.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
-import { type Layer, nothingShown } from '../layers.ts';
+import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
+import { laneLegend, laneSpans, slicesPerGlyph } from '../frame/lane.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { emptyLayout, type Layer } from '../layers.ts';
 import { frameFor } from '../overview/layout.ts';
-import { overLines, phaseLines, type Row, rowsFor, rowsOf } from './drill-phases.ts';
-import { resultLines, verdictLines } from './drill-result.ts';
-import { faultWords, stageNames, ticking } from './drill-words.ts';
+import {
+  type DrillSystemRow,
+  drillRowsFromProgress,
+  drillRowsFromReport,
+  overPredictionLines,
+  phaseLines,
+} from './drill-phases.ts';
+import { drillResultLines, verdictLines } from './drill-result.ts';
+import { formatTimer, stageNames, summarizeFaults } from './drill-words.ts';
 
-type View = Extract<Layer, { kind: 'drill' }>;
+type DrillScreenLayer = Extract<Layer, { kind: 'drill' }>;
 
 /**
  * Draws a running drill: stage, phases, writes and timeline. A finished or recorded drill shows its verdict and results
  * first. If not everything fits, the newest timeline entries are shown until the user scrolls.
  */
-export function drillScreen(layer: View, model: Model, body: Body): Drawn {
+export function drillScreen(layer: DrillScreenLayer, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const progress = model.drills?.progress ?? null;
   const report = progress === null ? (model.measured?.() ?? null) : progress.report;
   const frame = frameFor(model);
-  const inside = insideOf(frame, body.columns, body.lines);
+  const inside = frameInnerSize(frame, body.columns, body.lines);
   const parts =
     report !== null
       ? reportParts(report, inside.columns)
@@ -32,13 +38,13 @@ export function drillScreen(layer: View, model: Model, body: Body): Drawn {
   const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
 
   // Separate the sections with blank lines if that still leaves room for part of the timeline.
-  const close = parts.flat();
-  const apart = parts.flatMap((part, index) => (index === 0 ? part : [[], ...part]));
-  const fixed = apart.length + Math.min(timeline.length, 6) < inside.lines ? [...apart, []] : close;
+  const compact = parts.flat();
+  const spaced = parts.flatMap((part, index) => (index === 0 ? part : [[], ...part]));
+  const fixed = spaced.length + Math.min(timeline.length, 6) < inside.lines ? [...spaced, []] : compact;
   const all = [...fixed, ...timeline];
   const room = Math.max(0, inside.lines - fixed.length);
-  const [heading = [], ...moments] = timeline;
-  const newest = room < 2 || timeline.length === 0 ? [] : [heading, ...moments.slice(-(room - 1))];
+  const [heading = [], ...entries] = timeline;
+  const newest = room < 2 || timeline.length === 0 ? [] : [heading, ...entries.slice(-(room - 1))];
   const last = Math.max(0, all.length - inside.lines);
   const from = Math.min(layer.top ?? 0, last);
   const shown =
@@ -70,14 +76,18 @@ export function drillScreen(layer: View, model: Model, body: Body): Drawn {
       shown.map((line) => paintLine(line, inside.columns, model.theme)),
       model.theme,
     ),
-    shown: { ...nothingShown, lines: all.length, page: Math.max(1, inside.lines) },
+    shown: { ...emptyLayout, lines: all.length, page: Math.max(1, inside.lines) },
   };
 }
 
 /** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
-function progressParts(progress: DrillProgress, now: number, { columns, lines }: Body): readonly (readonly Spans[])[] {
-  const rows = rowsFor(progress, now);
-  const before = [headLines(progress, now, columns), [...phaseLines(rows, columns), ...overLines(rows)]];
+function progressParts(
+  progress: DrillProgress,
+  now: number,
+  { columns, lines }: ScreenArea,
+): readonly (readonly Spans[])[] {
+  const rows = drillRowsFromProgress(progress, now);
+  const before = [headLines(progress, now, columns), [...phaseLines(rows, columns), ...overPredictionLines(rows)]];
   const lanes = laneLines(rows, columns, progress.injectedAt !== null);
   const fits = before.flat().length + lanes.length < lines;
   return [...before, fits ? lanes : lanes.slice(1)].filter((part) => part.length > 0);
@@ -85,11 +95,11 @@ function progressParts(progress: DrillProgress, now: number, { columns, lines }:
 
 /** Builds the sections of a finished drill. Nothing is dropped, because the result can be scrolled. */
 function reportParts(report: DrillReport, columns: number): readonly (readonly Spans[])[] {
-  const rows = rowsOf(report);
+  const rows = drillRowsFromReport(report);
   return [
     verdictLines(report, columns),
-    resultLines(report, columns),
-    [...phaseLines(rows, columns), ...overLines(rows)],
+    drillResultLines(report, columns),
+    [...phaseLines(rows, columns), ...overPredictionLines(rows)],
     laneLines(rows, columns, report.injectedAt !== null),
   ].filter((part) => part.length > 0);
 }
@@ -99,29 +109,31 @@ function headLines(
   now: number,
   columns: number,
 ): readonly Spans[] {
-  const elapsed = injectedAt === null ? [] : [span(ticking(now - injectedAt), 'strong')];
+  const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
   const line = (since: Spans) =>
-    joinSpans([[span(faultWords(plan), 'strong')], [span(stageNames[stage])], [...elapsed, ...since]], ' · ');
+    joinSpans([[span(summarizeFaults(plan), 'strong')], [span(stageNames[stage])], [...elapsed, ...since]], ' · ');
   const full = line(injectedAt === null ? [] : [span(' since the fault')]);
   return [
     spansWidth(full) <= columns ? full : line([]),
-    ...(waitsFor === '' ? [] : wrap(clean(`waits for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
+    ...(waitsFor === ''
+      ? []
+      : wrap(sanitizeText(`waits for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
   ];
 }
 
 /** For each system, draws the write counts and below them a strip showing write outcomes over time. */
-function laneLines(rows: readonly Row[], columns: number, injected: boolean): readonly Spans[] {
+function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: boolean): readonly Spans[] {
   const lanes = rows.flatMap(({ lane, ...row }) => (lane === undefined ? [] : { ...row, lane }));
   if (lanes.length === 0) return [];
   return [
     legend(columns),
     ...lanes.flatMap(({ system, lane, counts, over: whole }, index): Spans[] => {
-      const step = (whole ? laneGroup(lane, columns) : 1) * lane.sliceMs;
-      const each = columns >= 76 && index === 0 ? [span(`a column is ${step} ms`, 'faint')] : [];
-      const left = joinSpans([[span(fill(systemTitle(system), 8), 'strong')], ...countSpans(counts)], '  ');
-      const gap = columns - spansWidth(left) - spansWidth(each);
+      const step = (whole ? slicesPerGlyph(lane, columns) : 1) * lane.sliceMs;
+      const scaleLabel = columns >= 76 && index === 0 ? [span(`a column is ${step} ms`, 'faint')] : [];
+      const left = joinSpans([[span(padToWidth(systemTitle(system), 8), 'strong')], ...countSpans(counts)], '  ');
+      const gap = columns - spansWidth(left) - spansWidth(scaleLabel);
       return [
-        gap < 1 ? left : [...left, span(' '.repeat(gap)), ...each],
+        gap < 1 ? left : [...left, span(' '.repeat(gap)), ...scaleLabel],
         laneSpans(lane, { columns, injected, whole }),
       ];
     }),
@@ -129,16 +141,16 @@ function laneLines(rows: readonly Row[], columns: number, injected: boolean): re
 }
 
 function legend(columns: number): Spans {
-  const words = (wide: boolean) =>
+  const legendItems = (wide: boolean) =>
     joinSpans(
       laneLegend.map(([glyph, long, short]) => [glyph, span(` ${wide ? long : short}`, 'faint')]),
       '  ',
     );
-  const wide: Spans = [span('Writes  ', 'strong'), ...words(true)];
-  return spansWidth(wide) <= columns ? wide : words(false);
+  const wide: Spans = [span('Writes  ', 'strong'), ...legendItems(true)];
+  return spansWidth(wide) <= columns ? wide : legendItems(false);
 }
 
-const countSpans = (counts: Counts | undefined): readonly Spans[] =>
+const countSpans = (counts: WriteCounts | undefined): readonly Spans[] =>
   counts === undefined
     ? []
     : [
@@ -153,7 +165,11 @@ function timelineLines(timeline: DrillReport['timeline'], columns: number): read
     [span('Timeline', 'strong')],
     ...timeline.map(({ atMs, source, text }): Spans => {
       const time = `${atMs < 0 ? '−' : '+'}${(Math.abs(atMs) / 1000).toFixed(columns >= 70 ? 2 : 1)} s`;
-      return [span(fill(time, 9, 'right'), 'faint'), span(`  ${fill(clean(source), 9)} `, 'faint'), span(clean(text))];
+      return [
+        span(padToWidth(time, 9, 'right'), 'faint'),
+        span(`  ${padToWidth(sanitizeText(source), 9)} `, 'faint'),
+        span(sanitizeText(text)),
+      ];
     }),
   ];
 }

@@ -1,27 +1,33 @@
 import { plural } from '../../base/format.ts';
 import { measuredSystems } from '../../drills/measured.ts';
-import { limit, span as range } from '../../drills/words.ts';
+import { formatTimeLimit, formatPredictedRange as range } from '../../drills/words.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { filterFor, keep } from '../../text/filter.ts';
-import { hung, type Spans, span } from '../../text/spans.ts';
-import { type Column, section } from '../../text/table.ts';
-import { clean, fill } from '../../text/text.ts';
-import { chooser } from '../frame/chooser.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
+import { applyFilter, filterFor } from '../../text/filter.ts';
+import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
+import { type Column, createTableSection } from '../../text/table.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { drawListWithDetails } from '../frame/chooser.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
-import { healing, statements, systemOf, toleranceSentences, toleranceText } from './drill-words.ts';
+import {
+  describeFaults,
+  describeHealing,
+  drillTargetSystem,
+  toleranceSentences,
+  toleranceText,
+} from './drill-words.ts';
 import { selectedPlan, targetNames } from './state-drills.ts';
 
 type Menu = Extract<Layer, { kind: 'drills' }>;
 
 /** Draws the drill menu: all drills planned against the current stack, and the details of the selected one. */
-export function drillsScreen(layer: Menu, model: Model, body: Body): Drawn {
+export function drillsScreen(layer: Menu, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const all = model.drills?.plans() ?? null;
-  const plans = keep(filterFor(layer.filter), all ?? [], plainText);
+  const plans = applyFilter(filterFor(layer.filter), all ?? [], searchText);
   const picked = selectedPlan(layer.drill, plans);
   const amount = all === null ? [] : [span(' ── ', 'faint'), span(plural(all.length, 'drill'))];
-  const table = section({
+  const table = createTableSection({
     columns,
     rows: plans,
     key: ({ drill }) => drill.id,
@@ -29,7 +35,7 @@ export function drillsScreen(layer: Menu, model: Model, body: Body): Drawn {
     sort: undefined,
     dim: ({ missing }) => missing.length > 0,
   });
-  const drawn = chooser(
+  const drawn = drawListWithDetails(
     {
       title: [span('Break something', 'strong'), ...amount],
       table,
@@ -45,28 +51,28 @@ export function drillsScreen(layer: Menu, model: Model, body: Body): Drawn {
 }
 
 const titleOf = ({ drill }: DrillPlan): Spans => [
-  span(clean(drill.label), 'strong'),
+  span(sanitizeText(drill.label), 'strong'),
   span(' ── ', 'faint'),
   span(drill.id),
 ];
 
-function emptyText({ view }: Model, all: readonly DrillPlan[] | null): string {
+function emptyText({ view }: ScreenModel, all: readonly DrillPlan[] | null): string {
   if (view === null) return 'looking for the stack';
   if (all === null) return 'looking at what can be broken …';
   return all.length === 0 ? 'there is nothing here that a drill could break' : 'no drill matches';
 }
 
-const plainText = ({ drill, missing, ...plan }: DrillPlan): string =>
+const searchText = ({ drill, missing, ...plan }: DrillPlan): string =>
   [drill.id, drill.label, drill.does, targetNames({ drill, missing, ...plan }), ...missing].join(' ');
 
 /** Returns the longest predicted downtime, which determines how long the user waits. */
-function slowest({ predictions }: DrillPlan): string {
+function slowestPrediction({ predictions }: DrillPlan): string {
   const all = Object.values(predictions).sort((a, b) => b.maxMs - a.maxMs);
   return all[0] === undefined ? '–' : range(all[0]);
 }
 
 const systemText = (plan: DrillPlan): string => {
-  const system = systemOf(plan);
+  const system = drillTargetSystem(plan);
   return system === null ? 'several' : systemTitle(system);
 };
 
@@ -97,7 +103,7 @@ const columns: readonly Column<DrillPlan>[] = [
     width: 9,
     grows: { by: 'content', max: 14 },
     keep: 7,
-    cell: slowest,
+    cell: slowestPrediction,
   },
   {
     id: 'left',
@@ -121,27 +127,27 @@ const columns: readonly Column<DrillPlan>[] = [
 const nameColumns = 11;
 
 /** Lists the most important details first. If space is short, prediction reasons are omitted; the dialog shows them. */
-function detailLines(plan: DrillPlan, { columns, lines: room }: Body): readonly Spans[] {
+function detailLines(plan: DrillPlan, { columns, lines: room }: ScreenArea): readonly Spans[] {
   const { drill, predictions, missing } = plan;
   const measured = measuredSystems().filter((system) => drill.expects[system] !== undefined);
   const lines = (name: string, values: readonly string[], mark: Spans = []) =>
     values.flatMap((value, index) =>
-      hung([span(fill(index === 0 ? name : '', nameColumns), 'faint'), ...mark], value, columns),
+      hangingIndentSpans([span(padToWidth(index === 0 ? name : '', nameColumns), 'faint'), ...mark], value, columns),
     );
-  const predicted = (why: boolean) =>
+  const predicted = (withReasons: boolean) =>
     measured.flatMap((system) => {
       const prediction = predictions[system];
       if (prediction === undefined) return [];
-      const target = `target ${limit(drill.expects[system]?.targetMs ?? 0)}`;
-      return [`${systemTitle(system)} ${range(prediction)}, ${target}${why ? `: ${prediction.why}` : ''}`];
+      const target = `target ${formatTimeLimit(drill.expects[system]?.targetMs ?? 0)}`;
+      return [`${systemTitle(system)} ${range(prediction)}, ${target}${withReasons ? `: ${prediction.why}` : ''}`];
     });
-  const all = (why: boolean) => [
+  const all = (withReasons: boolean) => [
     ...lines('missing', missing, [span('✖ ', 'bad')]),
     ...lines('does', [drill.does]),
-    ...lines('predicted', predicted(why)),
+    ...lines('predicted', predicted(withReasons)),
     ...lines('tolerance', toleranceSentences(plan)),
-    ...lines('to whom', statements(plan)),
-    ...lines('after', [healing(drill, predictions)]),
+    ...lines('to whom', describeFaults(plan)),
+    ...lines('after', [describeHealing(drill, predictions)]),
   ];
   const full = all(true);
   return full.length <= room ? full : all(false);

@@ -1,12 +1,21 @@
 import { useEffect, useReducer, useRef } from 'react';
 import { toProblem } from '../../base/errors.ts';
-import type { Store } from '../../monitor/types.ts';
+import type { MonitorStore } from '../../monitor/types.ts';
 import type { DrillPlan, DrillProgress, Drills } from '../../systems/kit/drills/types.ts';
-import { actionRuns } from '../actions/state-actions.ts';
+import { runningActionReason } from '../actions/state-actions.ts';
 import type { Feature } from '../feature.ts';
 import type { Clock } from '../frame/use-view.ts';
-import { replaceTop, type Shown, type UiState } from '../layers.ts';
-import { breakPressed, choose, confirmed, drillStage, healed, healPressed, refused, runs } from './state-drills.ts';
+import { replaceTop, type ScreenLayout, type UiState } from '../layers.ts';
+import {
+  breakPressed,
+  confirmDrill,
+  drillStage,
+  healPressed,
+  isDrillRunning,
+  openDrillConfirmation,
+  withDrillRefusal,
+  withHealStage,
+} from './state-drills.ts';
 
 /** Runs failure drills and heals their faults. */
 export const drillsFeature: Feature = {
@@ -15,7 +24,7 @@ export const drillsFeature: Feature = {
     choose: {
       there: ({ drills }) => drills,
       enabled: ({ layers }) => layers.at(-1)?.kind === 'drills',
-      reduce: (state, _, shown) => choose(state, shown),
+      reduce: (state, _, shown) => openDrillConfirmation(state, shown),
     },
     heal: { there: ({ drills }) => drills, reduce: healPressed },
   },
@@ -28,7 +37,7 @@ export const drillsFeature: Feature = {
   },
   hands: ({ means: { drills, actions }, monitor: { store }, clock, ...screen }) => {
     const { state, change, redraw } = screen;
-    const effects = drillEffects({ drills, store, state, change, redraw, busy: () => actionRuns(actions) });
+    const effects = drillEffects({ drills, store, state, change, redraw, busy: () => runningActionReason(actions) });
     return {
       perform: ({ ui }) => ui === 'accept' && effects.accept(),
       follow: (before, after) => effects.follow(before, after, drillStage(drills?.progress.get() ?? null)),
@@ -45,9 +54,9 @@ export const drillsFeature: Feature = {
   },
 };
 
-type Surroundings = {
+type DrillEffectsContext = {
   readonly drills: Drills | null;
-  readonly store: Store;
+  readonly store: MonitorStore;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
   /** Redraws the screen with the current drill state. */
@@ -57,7 +66,7 @@ type Surroundings = {
 };
 
 /** Side effects of the drill keys. The reducer handles their effect on the screen. */
-function drillEffects({ drills, store, state, change, redraw, busy }: Surroundings) {
+function drillEffects({ drills, store, state, change, redraw, busy }: DrillEffectsContext) {
   const refresh = (): void => {
     // Errors are ignored here because they appear as missing prerequisites in the affected plans.
     drills
@@ -67,37 +76,37 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
   };
 
   /** Plans from the latest stack state, not the displayed one, because roles may have changed since the dialog opened. */
-  const planNow = (known: Drills, id: string): DrillPlan | undefined => {
-    const seen = store.get();
-    return seen === null ? undefined : known.plans(seen)?.find(({ drill }) => drill.id === id);
+  const currentPlan = (current: Drills, id: string): DrillPlan | undefined => {
+    const latest = store.get();
+    return latest === null ? undefined : current.plans(latest)?.find(({ drill }) => drill.id === id);
   };
 
-  const start = (known: Drills, id: string): void => {
-    const next = confirmed(state(), planNow(known, id));
-    const why = next.start === null ? null : busy();
-    if (why !== null) {
-      change(refused(state(), why));
+  const start = (current: Drills, id: string): void => {
+    const next = confirmDrill(state(), currentPlan(current, id));
+    const blockReason = next.start === null ? null : busy();
+    if (blockReason !== null) {
+      change(withDrillRefusal(state(), blockReason));
       return;
     }
     try {
-      if (next.start !== null) known.start(next.start);
+      if (next.start !== null) current.start(next.start);
       change(next.state);
     } catch (error) {
-      change(refused(state(), toProblem(error).message));
+      change(withDrillRefusal(state(), toProblem(error).message));
     }
   };
 
-  const heal = (known: Drills): void => {
-    change(healed(state(), 'healing', []));
-    const id = runs(known) ? (known.progress.get()?.plan.drill.id ?? null) : null;
+  const heal = (current: Drills): void => {
+    change(withHealStage(state(), 'healing', []));
+    const id = isDrillRunning(current) ? (current.progress.get()?.plan.drill.id ?? null) : null;
     const healing = async () => {
-      if (id !== null) await known.stop();
-      const said = await known.heal();
-      return id === null ? said : [`The drill ${id} was ended and healed.`, ...said];
+      if (id !== null) await current.stop();
+      const messages = await current.heal();
+      return id === null ? messages : [`The drill ${id} was ended and healed.`, ...messages];
     };
     healing()
       .catch((error: unknown) => [toProblem(error).message])
-      .then((said) => change(healed(state(), 'done', said)))
+      .then((messages) => change(withHealStage(state(), 'done', messages)))
       .finally(refresh);
   };
 
@@ -109,9 +118,9 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
       if (drills === null) return false;
       if (top?.kind === 'confirm') start(drills, top.plan.drill.id);
       else if (top?.kind === 'heal' && top.stage === 'asking') {
-        const why = busy(); // a running action reverts its own temporary changes
-        if (why === null) heal(drills);
-        else change(healed(state(), 'done', [why]));
+        const blockReason = busy(); // a running action reverts its own temporary changes
+        if (blockReason === null) heal(drills);
+        else change(withHealStage(state(), 'done', [blockReason]));
       } else return false;
       return true;
     },
@@ -119,12 +128,12 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
     settle(): void {
       const top = state().layers.at(-1);
       if (drills === null || top?.kind !== 'confirm' || top.plan.missing.length === 0) return;
-      const plan = planNow(drills, top.plan.drill.id);
+      const plan = currentPlan(drills, top.plan.drill.id);
       if (plan !== undefined && plan.missing.join() !== top.plan.missing.join())
         change(replaceTop(state(), { ...top, plan }));
     },
     /** Reacts to a layer change: refreshes the menu or heal dialog when it opens, and dismisses a closed result. */
-    follow(before: UiState, after: UiState, drill: Shown['drill']): void {
+    follow(before: UiState, after: UiState, drill: ScreenLayout['drill']): void {
       const [from, to] = [before.layers.at(-1)?.kind, after.layers.at(-1)?.kind];
       if (from === to) return;
       if (from === 'drill' && to === 'drills' && drill === 'done') drills?.dismiss();
@@ -134,48 +143,48 @@ function drillEffects({ drills, store, state, change, redraw, busy }: Surroundin
 }
 
 /** Redraw interval while the drill screen is open. Otherwise only the header's seconds change, once per second. */
-const watchedMs = 250;
-const asideMs = 1000;
+const foregroundRedrawMs = 250;
+const backgroundRedrawMs = 1000;
 
 /**
  * Returns the running drill's progress and redraws as time passes. The timer runs only during a drill. A new stage is
  * drawn immediately, and other changes on the next tick.
  */
-function useProgress(drills: Drills | null, clock: Clock, watched: boolean): DrillProgress | null {
+function useProgress(drills: Drills | null, clock: Clock, isVisible: boolean): DrillProgress | null {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   const drawnAt = useRef(0);
   drawnAt.current = clock.now();
   useEffect(() => {
     if (drills === null) return;
-    const every = watched ? watchedMs : asideMs;
+    const intervalMs = isVisible ? foregroundRedrawMs : backgroundRedrawMs;
     let cancel: (() => void) | null = null;
-    let known = drills.progress.get();
+    let current = drills.progress.get();
     const wait = (ms: number): void => {
       cancel = clock.after(ms, () => {
-        const left = every - (clock.now() - drawnAt.current);
+        const left = intervalMs - (clock.now() - drawnAt.current);
         // Skip this tick if something else caused a redraw in the meantime.
         if (left <= 0) draw();
-        wait(left <= 0 ? every : left);
+        wait(left <= 0 ? intervalMs : left);
       });
     };
     const stop = (): void => {
       cancel?.();
       cancel = null;
     };
-    const look = (): void => {
+    const onProgress = (): void => {
       const next = drills.progress.get();
-      if (next?.stage !== known?.stage || next?.injectedAt !== known?.injectedAt) draw();
-      known = next;
+      if (next?.stage !== current?.stage || next?.injectedAt !== current?.injectedAt) draw();
+      current = next;
       const running = next !== null && next.stage !== 'done';
-      if (running && cancel === null) wait(every);
+      if (running && cancel === null) wait(intervalMs);
       if (!running) stop();
     };
-    look();
-    const unsubscribe = drills.progress.subscribe(look);
+    onProgress();
+    const unsubscribe = drills.progress.subscribe(onProgress);
     return () => {
       unsubscribe();
       stop();
     };
-  }, [drills, clock, watched]);
+  }, [drills, clock, isVisible]);
   return drills?.progress.get() ?? null;
 }

@@ -1,49 +1,50 @@
 import { list } from '../../base/format.ts';
 import type { DrillPlan, DrillProgress, Drills } from '../../systems/kit/drills/types.ts';
 import {
-  type ConfirmTrouble,
+  type ConfirmError,
   clamp,
   closeTop,
   type Layer,
-  layered,
   replaceTop,
-  type Shown,
+  type ScreenLayout,
+  toggleLayer,
   type UiState,
 } from '../layers.ts';
 
 type Confirm = Extract<Layer, { kind: 'confirm' }>;
 
 /** Returns whether a drill is running or is done and not yet dismissed; null if neither. */
-export const drillStage = (progress: DrillProgress | null): Shown['drill'] =>
+export const drillStage = (progress: DrillProgress | null): ScreenLayout['drill'] =>
   progress === null ? null : progress.stage === 'done' ? 'done' : 'running';
 
-export const runs = (drills: Pick<Drills, 'progress'> | null): boolean =>
+export const isDrillRunning = (drills: Pick<Drills, 'progress'> | null): boolean =>
   drillStage(drills?.progress.get() ?? null) === 'running';
 
 /** Returns the message that blocks other changes to the stack while a drill is running, or null. */
-export const drillRuns = (drills: Pick<Drills, 'progress'> | null): string | null =>
-  runs(drills)
+export const drillBusyReason = (drills: Pick<Drills, 'progress'> | null): string | null =>
+  isDrillRunning(drills)
     ? `the drill ${drills?.progress.get()?.plan.drill.id} runs: wait until it is healed, or H heals it now`
     : null;
 
 /** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. */
-export function breakPressed(state: UiState, shown: Shown): UiState {
+export function breakPressed(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1)?.kind;
-  if (shown.drill === null) return layered(without(state, top), { kind: 'drills', drill: null, filter: '' });
+  if (shown.drill === null)
+    return toggleLayer(withoutDrillLayers(state, top), { kind: 'drills', drill: null, filter: '' });
   if (top === 'drill') return closeDrill(state, shown);
-  return layered(without(state, top), { kind: 'drill', top: null });
+  return toggleLayer(withoutDrillLayers(state, top), { kind: 'drill', top: null });
 }
 
 /** Removes all drill layers except those of kind `top`, so that they do not stack up. */
-function without(state: UiState, top: Layer['kind'] | undefined): UiState {
+function withoutDrillLayers(state: UiState, top: Layer['kind'] | undefined): UiState {
   const kinds: readonly Layer['kind'][] = ['drills', 'confirm', 'drill'];
   return { ...state, layers: state.layers.filter(({ kind }) => kind === top || !kinds.includes(kind)) };
 }
 
-export const healPressed = (state: UiState): UiState => layered(state, { kind: 'heal', stage: 'asking', said: [] });
+export const healPressed = (state: UiState): UiState => toggleLayer(state, { kind: 'heal', stage: 'asking', said: [] });
 
 /** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
-export const closeDrill = (state: UiState, shown: Shown): UiState =>
+export const closeDrill = (state: UiState, shown: ScreenLayout): UiState =>
   shown.drill === 'done' ? replaceTop(state, { kind: 'drills', drill: null, filter: '' }) : closeTop(state);
 
 /** Returns the plan selected in the menu, defaulting to the first. */
@@ -51,14 +52,14 @@ export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]):
   plans.find((plan) => plan.drill.id === drill) ?? plans[0];
 
 /** Opens the confirmation dialog for the selected drill. */
-export function choose(state: UiState, shown: Shown): UiState {
+export function openDrillConfirmation(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const plan = top?.kind === 'drills' ? selectedPlan(top.drill, shown.plans) : undefined;
-  return plan === undefined ? state : layered(state, { kind: 'confirm', plan, typed: '', trouble: null });
+  return plan === undefined ? state : toggleLayer(state, { kind: 'confirm', plan, typed: '', trouble: null });
 }
 
 /** Moves the selection or scrolls in a drill layer. Returns null if the top layer is not a drill layer. */
-export function movedInDrills(state: UiState, by: number, shown: Shown): UiState | null {
+export function moveInDrillLayer(state: UiState, by: number, shown: ScreenLayout): UiState | null {
   const top = state.layers.at(-1);
   if (top?.kind === 'drills') {
     const picked = selectedPlan(top.drill, shown.plans);
@@ -77,29 +78,38 @@ export function movedInDrills(state: UiState, by: number, shown: Shown): UiState
  * Handles Enter in the confirmation dialog, given a fresh plan. Returns the drill to start, or the dialog with an
  * error. Changed targets are checked first, because the typed confirmation then names the wrong member.
  */
-export function confirmed(state: UiState, now: DrillPlan | undefined): { state: UiState; start: DrillPlan | null } {
+export function confirmDrill(
+  state: UiState,
+  currentPlan: DrillPlan | undefined,
+): { state: UiState; start: DrillPlan | null } {
   const top = state.layers.at(-1);
   if (top?.kind !== 'confirm') return { state, start: null };
-  if (now === undefined)
-    return { state: troubled(state, top, { kind: 'refused', text: 'the stack is not seen now' }), start: null };
-  if (targetIds(now) !== targetIds(top.plan)) {
-    const moved = { ...top, plan: now, typed: '', trouble: { kind: 'moved', from: targetNames(top.plan) } } as const;
+  if (currentPlan === undefined)
+    return { state: withConfirmError(state, top, { kind: 'refused', text: 'the stack is not seen now' }), start: null };
+  if (targetIds(currentPlan) !== targetIds(top.plan)) {
+    const moved = {
+      ...top,
+      plan: currentPlan,
+      typed: '',
+      trouble: { kind: 'moved', from: targetNames(top.plan) },
+    } as const;
     return { state: replaceTop(state, moved), start: null };
   }
-  if (now.missing.length > 0) return { state: replaceTop(state, { ...top, plan: now, trouble: null }), start: null };
-  if (top.typed.trim() !== now.confirm) {
-    return { state: troubled(state, { ...top, plan: now }, { kind: 'wrong' }), start: null };
+  if (currentPlan.missing.length > 0)
+    return { state: replaceTop(state, { ...top, plan: currentPlan, trouble: null }), start: null };
+  if (top.typed.trim() !== currentPlan.confirm) {
+    return { state: withConfirmError(state, { ...top, plan: currentPlan }, { kind: 'wrong' }), start: null };
   }
-  return { state: layered(without(state, undefined), { kind: 'drill', top: null }), start: now };
+  return { state: toggleLayer(withoutDrillLayers(state, undefined), { kind: 'drill', top: null }), start: currentPlan };
 }
 
 /** Shows in the confirmation dialog why the drill did not start. */
-export function refused(state: UiState, text: string): UiState {
+export function withDrillRefusal(state: UiState, text: string): UiState {
   const top = state.layers.at(-1);
-  return top?.kind === 'confirm' ? troubled(state, top, { kind: 'refused', text }) : state;
+  return top?.kind === 'confirm' ? withConfirmError(state, top, { kind: 'refused', text }) : state;
 }
 
-const troubled = (state: UiState, layer: Confirm, trouble: ConfirmTrouble): UiState =>
+const withConfirmError = (state: UiState, layer: Confirm, trouble: ConfirmError): UiState =>
   replaceTop(state, { ...layer, trouble });
 
 const targetIds = ({ breaks }: DrillPlan): string =>
@@ -110,7 +120,7 @@ export const targetNames = ({ breaks }: DrillPlan): string =>
   list([...new Set(breaks.flatMap(({ targets }) => targets.map(({ name }) => name)))]);
 
 /** Advances the heal dialog to `stage`. Has no effect if the dialog has been closed. */
-export function healed(state: UiState, stage: 'healing' | 'done', said: readonly string[]): UiState {
+export function withHealStage(state: UiState, stage: 'healing' | 'done', said: readonly string[]): UiState {
   return {
     ...state,
     layers: state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, said } : layer)),

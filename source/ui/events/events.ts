@@ -1,65 +1,83 @@
-import { inTime } from '../../base/event-order.ts';
+import { sortEventsByTime } from '../../base/event-order.ts';
 import { hintFor } from '../../doctor/doctor-hints.ts';
-import { incidentText } from '../../stack/incident-text.ts';
+import { formatIncident } from '../../stack/incident-text.ts';
 import type { Reason } from '../../stack/report.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
-import { insideOf } from '../../text/box.ts';
-import { type Filter, filterFor, keep } from '../../text/filter.ts';
-import { hung, type Spans, span } from '../../text/spans.ts';
-import { reasonsOf } from '../frame/header.ts';
-import { incidentLinked, reasonLinked } from '../frame/links.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
-import { type Lines, type Range, scrolled } from '../frame/scroll.ts';
-import { incidentKey, type Layer, type Shown, selectedEvent } from '../layers.ts';
+import { frameInnerSize } from '../../text/box.ts';
+import { applyFilter, type Filter, filterFor } from '../../text/filter.ts';
+import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
+import { verdictReasonsOf } from '../frame/header.ts';
+import { withIncidentLink, withReasonLink } from '../frame/links.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { drawScrollable, type LazyLines, type LineRange } from '../frame/scroll.ts';
+import { incidentKey, type Layer, type ScreenLayout, selectedEvent } from '../layers.ts';
 import { frameFor } from '../overview/layout.ts';
-import { clock, eventLines, eventSpans, eventText, incidentLines, incidentSpans } from '../overview/timeline.ts';
+import {
+  eventLines,
+  eventSpans,
+  eventText,
+  formatTimeOfDay,
+  incidentLines,
+  incidentSpans,
+} from '../overview/timeline.ts';
 
 /** Draws all events and incidents, newest last and with the selected one expanded, followed by the verdict's reasons. */
-export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>, model: Model, body: Body): Drawn {
+export function eventsScreen(
+  layer: Extract<Layer, { kind: 'help' | 'events' }>,
+  model: ScreenModel,
+  body: ScreenArea,
+): RenderedScreen {
   const { view, state } = model;
   const filter = filterFor(layer.filter);
-  const events = keep(filter, inTime(view?.events ?? []), eventText);
-  const incidents = keep(filter, view?.incidents ?? [], incidentText);
+  const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventText);
+  const incidents = applyFilter(filter, view?.incidents ?? [], formatIncident);
   const none = events.length === 0 ? [[span('nothing has changed since paws-top started', 'faint')]] : [];
   const heading = incidents.length === 0 ? [] : [[], [span('Incidents', 'strong')]];
   const between: Spans[] = [...none, ...heading];
-  const { columns } = insideOf(frameFor(model), body.columns, body.lines);
+  const { columns } = frameInnerSize(frameFor(model), body.columns, body.lines);
   const after = reasonLines(filter, model, columns);
   const firstIncident = events.length + between.length;
   const firstReason = firstIncident + incidents.length;
   // There can be thousands of events, so only the visible ones are formatted.
   const part = <T>(rows: readonly T[], first: number, from: number, to: number): readonly T[] =>
     rows.slice(Math.max(0, from - first), Math.max(0, to - first));
-  const lines: Lines = {
+  const lines: LazyLines = {
     length: firstReason + after.length,
     slice: (from, to) => [
       ...events.slice(from, to).map((event) => eventSpans(event, columns, view?.incidents)),
       ...part(between, events.length, from, to),
       ...part(incidents, firstIncident, from, to).map((incident) =>
-        incidentLinked(incidentSpans(incident, columns), view, incident),
+        withIncidentLink(incidentSpans(incident, columns), view, incident),
       ),
       ...part(after, firstReason, from, to),
     ],
   };
   const title = [span('Events', 'strong'), span(' ── ', 'faint'), span(`${view?.events.length ?? 0}, newest last`)];
   const keys = [...events.map(({ id }) => String(id)), ...incidents.map(({ id }) => incidentKey(id))];
-  const wholeOf = (index: number): readonly Spans[] => {
+  const expandedLinesOf = (index: number): readonly Spans[] => {
     const [event, incident] = [events[index], incidents[index - events.length]];
     if (event !== undefined) return eventLines(event, columns, view?.incidents);
     return incident === undefined
       ? []
-      : incidentLines(incident, columns).map((line) => incidentLinked(line, view, incident));
+      : incidentLines(incident, columns).map((line) => withIncidentLink(line, view, incident));
   };
-  const linesOf = (index: number): Range => {
+  const linesOf = (index: number): LineRange => {
     const from = index < events.length ? index : index + between.length;
-    return { from, to: from + wholeOf(index).length };
+    return { from, to: from + expandedLinesOf(index).length };
   };
   const picked = keys.indexOf(selectedEvent(state, keys) ?? '');
   const drawn =
     picked < 0
-      ? scrolled(title, lines, layer.top, model, body)
-      : scrolled(title, opened(lines, linesOf(picked).from, wholeOf(picked)), layer.top, model, body, linesOf(picked));
-  const spotAt: Shown['spotAt'] = (row, column) => {
+      ? drawScrollable(title, lines, layer.top, model, body)
+      : drawScrollable(
+          title,
+          withExpandedLine(lines, linesOf(picked).from, expandedLinesOf(picked)),
+          layer.top,
+          model,
+          body,
+          linesOf(picked),
+        );
+  const spotAt: ScreenLayout['spotAt'] = (row, column) => {
     const spot = drawn.shown.spotAt(row, column);
     if (spot?.pane !== null || spot.index === null) return spot;
     const line = spot.index;
@@ -72,29 +90,29 @@ export function eventsScreen(layer: Extract<Layer, { kind: 'help' | 'events' }>,
 }
 
 /** Replaces the line at index `at` with its multi-line expanded form. */
-function opened(lines: Lines, at: number, whole: readonly Spans[]): Lines {
-  const more = whole.length - 1;
+function withExpandedLine(lines: LazyLines, at: number, expanded: readonly Spans[]): LazyLines {
+  const more = expanded.length - 1;
   return {
     length: lines.length + more,
     slice: (from, to) => [
       ...lines.slice(Math.min(from, at), Math.min(to, at)),
-      ...whole.slice(Math.max(0, from - at), Math.max(0, to - at)),
+      ...expanded.slice(Math.max(0, from - at), Math.max(0, to - at)),
       ...lines.slice(Math.max(at + 1, from - more), Math.max(at + 1, to - more)),
     ],
   };
 }
 
 /** Lists the reasons for the verdict at the displayed time, with hints for fixing them. */
-function reasonLines(filter: Filter, model: Model, columns: number): readonly Spans[] {
+function reasonLines(filter: Filter, model: ScreenModel, columns: number): readonly Spans[] {
   const { view, now, state } = model;
-  const when = state.past === null && !state.replay ? 'Now' : `At ${clock(now)}`;
-  const reasons = keep(filter, view === null ? [] : reasonsOf(view, now), ({ text }) => text);
+  const when = state.past === null && !state.replay ? 'Now' : `At ${formatTimeOfDay(now)}`;
+  const reasons = applyFilter(filter, view === null ? [] : verdictReasonsOf(view, now), ({ text }) => text);
   return [
     [],
     [span(reasons.length === 0 ? `${when}: no reason for concern` : when, 'strong')],
     ...reasons.flatMap((reason) => [
-      ...hung([levelMark(reason.level), span(' ')], reason.text, columns).map((line) =>
-        reasonLinked(line, view, reason),
+      ...hangingIndentSpans([levelMark(reason.level), span(' ')], reason.text, columns).map((line) =>
+        withReasonLink(line, view, reason),
       ),
       ...(state.past === null && !state.replay ? hintLines(reason, model, columns) : []),
     ]),
@@ -102,10 +120,10 @@ function reasonLines(filter: Filter, model: Model, columns: number): readonly Sp
 }
 
 /** Returns the hint for fixing a reason, if one is known. */
-function hintLines(reason: Reason, { view, state, doctor }: Model, columns: number): Spans[] {
+function hintLines(reason: Reason, { view, state, doctor }: ScreenModel, columns: number): Spans[] {
   if (view === null) return [];
   const findings = doctor?.latest.get()?.findings ?? [];
   const hint = hintFor(reason, { report: view.report, findings, keys: state.actions });
   if (hint === null) return [];
-  return hung([span('  → ', 'faint')], hint, columns, 'faint');
+  return hangingIndentSpans([span('  → ', 'faint')], hint, columns, 'faint');
 }

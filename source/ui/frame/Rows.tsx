@@ -7,9 +7,9 @@ import { useMemo } from 'react';
  * tokenised. Measured at 1 Hz, 40 rows, 120 columns: 1.2 % of a core, against 1.8 % with a memoised Text per row.
  */
 export function Rows({ lines }: { readonly lines: readonly string[] }) {
-  const forReader = useIsScreenReaderEnabled();
+  const hasScreenReader = useIsScreenReaderEnabled();
   const placeholder = useMemo(() => Array(lines.length).fill('.').join('\n'), [lines.length]);
-  if (forReader) return <Text>{lines.map((line) => line.trimEnd()).join('\n')}</Text>;
+  if (hasScreenReader) return <Text>{lines.map((line) => line.trimEnd()).join('\n')}</Text>;
   return (
     <Transform transform={(_, row) => lines[row] ?? ''}>
       <Text>{placeholder}</Text>

@@ -1,19 +1,19 @@
 import { duration, list, plural } from '../../base/format.ts';
-import { span as range } from '../../drills/words.ts';
+import { formatPredictedRange as range } from '../../drills/words.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { hung, type Spans, span } from '../../text/spans.ts';
-import { clean, ending } from '../../text/text.ts';
-import { healing, statements } from '../drills/drill-words.ts';
+import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
+import { sanitizeText, truncateStart } from '../../text/text.ts';
+import { describeFaults, describeHealing } from '../drills/drill-words.ts';
 import { drillStage, targetNames } from '../drills/state-drills.ts';
 import type { Layer } from '../layers.ts';
 import { logOf } from '../logs/state-logs.ts';
-import { leavingText } from './doing.ts';
+import { quitWaitText } from './doing.ts';
 import { panelOf } from './panel.ts';
-import type { Model } from './screen.ts';
+import type { ScreenModel } from './screen.ts';
 
 /** Draws a dialog over the bottom of the screen, using at most `room` lines. */
-export function dialogLines(layer: Dialog, model: Model, room: number): readonly string[] {
+export function dialogLines(layer: Dialog, model: ScreenModel, room: number): readonly string[] {
   const { title, lines } = contentOf(layer, model, model.columns - 4, room - 2);
   // A dialog ends with its prompt, so the end must stay visible at any height.
   return panelOf({ title, text: [], top: 0, foot: lines.map((spans) => ({ spans })) }, model, room).lines;
@@ -21,10 +21,12 @@ export function dialogLines(layer: Dialog, model: Model, room: number): readonly
 type Dialog = Extract<Layer, { kind: 'confirm' | 'heal' | 'leave' | 'log-time' | 'log-save' }>;
 type Content = { readonly title: Spans; readonly lines: readonly Spans[] };
 
-function contentOf(layer: Dialog, model: Model, columns: number, room: number): Content {
+function contentOf(layer: Dialog, model: ScreenModel, columns: number, room: number): Content {
   switch (layer.kind) {
     case 'confirm':
-      return layer.plan.missing.length > 0 ? notNow(layer.plan, columns) : asking(layer, model, columns, room);
+      return layer.plan.missing.length > 0
+        ? missingPrerequisitesDialog(layer.plan, columns)
+        : confirmDrillDialog(layer, model, columns, room);
     case 'heal':
       return healDialog(layer, model, columns);
     case 'leave':
@@ -38,110 +40,124 @@ function contentOf(layer: Dialog, model: Model, columns: number, room: number): 
 }
 
 const heading = ({ drill }: DrillPlan): Spans => [
-  span(clean(drill.label), 'strong'),
+  span(sanitizeText(drill.label), 'strong'),
   span(' ── ', 'faint'),
   span(drill.id),
 ];
 
-const notNow = (plan: DrillPlan, columns: number): Content => ({
+const missingPrerequisitesDialog = (plan: DrillPlan, columns: number): Content => ({
   title: heading(plan),
-  lines: [[span('It cannot be run now:')], ...plan.missing.flatMap((text) => hung([span('✖ ', 'bad')], text, columns))],
+  lines: [
+    [span('It cannot be run now:')],
+    ...plan.missing.flatMap((text) => hangingIndentSpans([span('✖ ', 'bad')], text, columns)),
+  ],
 });
 
 /** Builds the drill confirmation: the faults and their targets, predicted downtime, healing, and the text to type. */
-function asking(
+function confirmDrillDialog(
   { plan, typed, trouble }: Extract<Layer, { kind: 'confirm' }>,
-  { drills }: Model,
+  { drills }: ScreenModel,
   columns: number,
   room: number,
 ): Content {
   const apps = drills?.asks?.() ?? [];
   const warned: readonly Spans[] =
     trouble?.kind === 'moved'
-      ? hung(
+      ? hangingIndentSpans(
           [span('▲ ', 'warning')],
           `Roles have moved since: it was ${trouble.from}, now it is ${targetNames(plan)}. Nothing was started.`,
           columns,
         )
       : [];
-  const predicted = (why: boolean) =>
+  const predicted = (withReasons: boolean) =>
     (Object.keys(plan.predictions) as (keyof typeof plan.predictions)[]).flatMap((system) => {
       const prediction = plan.predictions[system];
       if (prediction === undefined) return [];
       const writes = prediction.maxMs === 0 ? 'goes on taking writes' : `takes writes again after ${range(prediction)}`;
-      return hung([], `Predicted: ${systemTitle(system)} ${writes}${why ? ` (${prediction.why})` : ''}.`, columns);
+      return hangingIndentSpans(
+        [],
+        `Predicted: ${systemTitle(system)} ${writes}${withReasons ? ` (${prediction.why})` : ''}.`,
+        columns,
+      );
     });
-  const before = [...warned, ...statements(plan).flatMap((text) => hung([span('▲ ', 'warning')], text, columns))];
+  const before = [
+    ...warned,
+    ...describeFaults(plan).flatMap((text) => hangingIndentSpans([span('▲ ', 'warning')], text, columns)),
+  ];
   const after = [
     ...(plan.drill.beyondTolerance
-      ? hung(
+      ? hangingIndentSpans(
           [span('▲ ', 'warning')],
           'This goes past what the stack tolerates: that is the point of this drill.',
           columns,
         )
       : []),
-    ...hung([], healing(plan.drill, plan.predictions), columns),
-    ...(apps.length === 0 ? [] : hung([], `Asked ten times a second meanwhile: ${list(apps)}.`, columns)),
+    ...hangingIndentSpans([], describeHealing(plan.drill, plan.predictions), columns),
+    ...(apps.length === 0 ? [] : hangingIndentSpans([], `Asked ten times a second meanwhile: ${list(apps)}.`, columns)),
   ];
-  const asks: readonly Spans[] = [
-    [span('Type '), span(clean(plan.confirm), 'strong'), span(' and press Enter to start it:')],
-    [span('> ', 'strong'), span(clean(typed)), span('▏'), ...complaint(trouble, plan)],
+  const prompt: readonly Spans[] = [
+    [span('Type '), span(sanitizeText(plan.confirm), 'strong'), span(' and press Enter to start it:')],
+    [span('> ', 'strong'), span(sanitizeText(typed)), span('▏'), ...confirmErrorSpans(trouble, plan)],
   ];
   const gap: readonly Spans[] = [[]];
-  const full = [...before, ...predicted(true), ...after, ...gap, ...asks];
-  const lines = full.length <= room ? full : [...before, ...predicted(false), ...after, ...asks];
+  const full = [...before, ...predicted(true), ...after, ...gap, ...prompt];
+  const lines = full.length <= room ? full : [...before, ...predicted(false), ...after, ...prompt];
   return { title: heading(plan), lines };
 }
 
-function complaint(trouble: Extract<Layer, { kind: 'confirm' }>['trouble'], { confirm }: DrillPlan): Spans {
+function confirmErrorSpans(trouble: Extract<Layer, { kind: 'confirm' }>['trouble'], { confirm }: DrillPlan): Spans {
   if (trouble?.kind === 'wrong')
-    return [span(' ✖', 'bad'), span(` that is not ${clean(confirm)}; nothing was started`, 'strong')];
-  return trouble?.kind === 'refused' ? [span(' ✖', 'bad'), span(` ${clean(trouble.text)}`, 'strong')] : [];
+    return [span(' ✖', 'bad'), span(` that is not ${sanitizeText(confirm)}; nothing was started`, 'strong')];
+  return trouble?.kind === 'refused' ? [span(' ✖', 'bad'), span(` ${sanitizeText(trouble.text)}`, 'strong')] : [];
 }
 
 function healDialog(
   { stage, said }: Extract<Layer, { kind: 'heal' }>,
-  { drills, now }: Model,
+  { drills, now }: ScreenModel,
   columns: number,
 ): Content {
   const title = [span('Heal now', 'strong')];
   if (stage === 'healing') return { title, lines: [[span('healing …')]] };
   if (stage === 'done') {
     const lines = said.length === 0 ? ['Nothing was left to heal.'] : said;
-    return { title, lines: lines.flatMap((text) => hung([span('· ', 'faint')], text, columns)) };
+    return { title, lines: lines.flatMap((text) => hangingIndentSpans([span('· ', 'faint')], text, columns)) };
   }
   const progress = drills?.progress ?? null;
   const running =
     progress !== null && progress.stage !== 'done'
       ? [`The drill ${progress.plan.drill.id} runs; it is ended and healed.`]
       : [];
-  const left = (drills?.journal ?? []).map(
+  const unhealed = (drills?.journal ?? []).map(
     ({ what, drill, createdAt }) => `${what}, by ${drill}, ${duration(now - createdAt)} ago`,
   );
-  const all = [...running, ...left];
+  const all = [...running, ...unhealed];
   if (all.length === 0)
     return { title, lines: [[span('Nothing is left to heal. Enter looks once more and makes sure.')]] };
   return {
     title: [...title, span(' ── ', 'faint'), span('Enter undoes this:')],
-    lines: all.flatMap((text) => hung([span('▲ ', 'warning')], text, columns)),
+    lines: all.flatMap((text) => hangingIndentSpans([span('▲ ', 'warning')], text, columns)),
   };
 }
 
-function leaveDialog(model: Model, columns: number): Content {
+function leaveDialog(model: ScreenModel, columns: number): Content {
   const { drills, actions, leaving } = model;
   const drill = drillStage(drills?.progress ?? null) === 'running';
-  const what = drill ? drills?.progress?.plan.drill.id : actions?.progress?.action.label;
-  const asks = drill
+  const activityName = drill ? drills?.progress?.plan.drill.id : actions?.progress?.action.label;
+  const prompt = drill
     ? 'q again heals and quits, Esc goes back.'
     : 'q again has it go on to its next safe point, at most 15 s, and quits; Esc goes back.';
   return {
-    title: [span(drill ? 'A drill runs' : 'An action runs', 'strong'), span(' ── ', 'faint'), span(clean(what ?? ''))],
-    lines: hung([], leaving ? leavingText(model) : asks, columns),
+    title: [
+      span(drill ? 'A drill runs' : 'An action runs', 'strong'),
+      span(' ── ', 'faint'),
+      span(sanitizeText(activityName ?? '')),
+    ],
+    lines: hangingIndentSpans([], leaving ? quitWaitText(model) : prompt, columns),
   };
 }
 
 /** Builds a single-input prompt. If the typed text is too long, its end stays visible. */
-function promptDialog({ kind, typed, trouble }: Prompt, { state }: Model, columns: number): Content {
+function promptDialog({ kind, typed, trouble }: Prompt, { state }: ScreenModel, columns: number): Content {
   const marked = logOf(state)?.marked.length ?? 0;
   const title =
     kind === 'log-time'
@@ -156,13 +172,13 @@ function promptDialog({ kind, typed, trouble }: Prompt, { state }: Model, column
           span(' ── ', 'faint'),
           span('JSON if the name ends in .json', 'faint'),
         ];
-  const text = clean(typed, 4_000);
+  const text = sanitizeText(typed, 4_000);
   const room = columns - 4;
   return {
     title,
     lines: [
-      [span('> ', 'strong'), span(ending(text, room)), span('▏')],
-      ...(trouble === null ? [] : hung([span('✖ ', 'bad')], trouble, columns)),
+      [span('> ', 'strong'), span(truncateStart(text, room)), span('▏')],
+      ...(trouble === null ? [] : hangingIndentSpans([span('✖ ', 'bad')], trouble, columns)),
     ],
   };
 }

@@ -1,11 +1,11 @@
 import type { DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { type Span, type Spans, span } from '../../text/spans.ts';
-import { clean } from '../../text/text.ts';
+import { type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { drillStage } from '../drills/state-drills.ts';
-import type { Model } from './screen.ts';
+import type { ScreenModel } from './screen.ts';
 
 /** Returns the header status of the drill or the action. A running one takes priority; otherwise the action does. */
-export function doingHeader(drawn: Model): readonly Spans[] {
+export function activityHeader(drawn: ScreenModel): readonly Spans[] {
   // Drills and actions run in real time, even while the screen shows the past.
   const model = { ...drawn, now: drawn.clock ?? drawn.now };
   const action = actionHeader(model);
@@ -13,7 +13,7 @@ export function doingHeader(drawn: Model): readonly Spans[] {
 }
 
 /** Returns the drill status for the header of every screen, as alternative wordings, longest first. */
-function drillHeader({ drills, now }: Pick<Model, 'drills' | 'now'>): readonly Spans[] {
+function drillHeader({ drills, now }: Pick<ScreenModel, 'drills' | 'now'>): readonly Spans[] {
   const progress = drills?.progress ?? null;
   if (progress === null) return [];
   const { stage, injectedAt, report, plan } = progress;
@@ -28,7 +28,7 @@ function drillHeader({ drills, now }: Pick<Model, 'drills' | 'now'>): readonly S
 }
 
 /** Returns the action status for the header of every screen, as alternative wordings, longest first. */
-function actionHeader({ actions, now }: Pick<Model, 'actions' | 'now'>): readonly Spans[] {
+function actionHeader({ actions, now }: Pick<ScreenModel, 'actions' | 'now'>): readonly Spans[] {
   const progress = actions?.progress ?? null;
   if (progress === null) return [];
   const { action, stage, startedAt, targets } = progress;
@@ -38,16 +38,16 @@ function actionHeader({ actions, now }: Pick<Model, 'actions' | 'now'>): readonl
       : stage === 'failed'
         ? [span('✖', 'bad'), span(' failed', 'strong')]
         : [span(`${Math.floor(Math.max(0, now - startedAt) / 1000)} s`, 'strong')];
-  const label = clean(action.label.toLowerCase());
+  const label = sanitizeText(action.label.toLowerCase());
   const [only] = targets;
-  const name = targets.length === 1 && only?.container != null ? ` ${clean(only.name)}` : '';
+  const name = targets.length === 1 && only?.container != null ? ` ${sanitizeText(only.name)}` : '';
   return [
     [span(`${label}${name} `), ...state],
     [span(`${label} `), ...state],
   ];
 }
 
-export const verdictMarks: Readonly<Record<DrillVerdict, Span>> = {
+export const verdictMarks: Readonly<Record<DrillVerdict, TextSpan>> = {
   passed: span('●', 'good'),
   failed: span('✖', 'bad'),
   inconclusive: span('?', 'warning'),
@@ -55,7 +55,7 @@ export const verdictMarks: Readonly<Record<DrillVerdict, Span>> = {
 };
 
 /** Describes what paws-top is waiting for before it quits. */
-export const leavingText = ({ drills }: Pick<Model, 'drills'>): string =>
+export const quitWaitText = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
   drillStage(drills?.progress ?? null) === 'running'
     ? 'healing, at most 15 s; Ctrl+C again leaves it to the dead-man'
     : 'going on to the next safe point, at most 15 s; Ctrl+C again ends at once';

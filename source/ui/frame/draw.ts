@@ -2,28 +2,28 @@ import { count, plural } from '../../base/format.ts';
 import type { Binding } from '../../keys/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { filterFor } from '../../text/filter.ts';
-import { paintLine, type Span, type Spans, span } from '../../text/spans.ts';
-import { clean, ending, widthOf, wrap } from '../../text/text.ts';
+import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { sanitizeText, truncateStart, widthOf, wrap } from '../../text/text.ts';
 import { actionStage } from '../actions/state-actions.ts';
 import { drillStage } from '../drills/state-drills.ts';
-import { filterOf, type Layer, nothingShown, type Shown } from '../layers.ts';
-import { smallest } from '../overview/layout.ts';
-import { overview } from '../overview/overview.ts';
+import { emptyLayout, filterOf, type Layer, type ScreenLayout } from '../layers.ts';
+import { minTerminalSize } from '../overview/layout.ts';
+import { drawOverview } from '../overview/overview.ts';
 import { panesOf } from '../overview/panes.ts';
 import { refusalOf } from '../past/state-past.ts';
-import { isEnabled, scopesOf } from '../state-keys.ts';
-import { doingHeader, leavingText } from './doing.ts';
+import { isIntentEnabled, scopesOf } from '../state-keys.ts';
+import { activityHeader, quitWaitText } from './doing.ts';
 import { footerLine } from './footer.ts';
 import { headerLine, reasonLines } from './header.ts';
-import type { Body, Drawn, Model } from './screen.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
 import type { TimeMarks } from './time-marks.ts';
 
 /** Draws the whole terminal: header, verdict reasons, top layer and footer. Returns exactly one line per row. */
-export function draw(model: Model): Drawn {
+export function draw(model: ScreenModel): RenderedScreen {
   const { columns, rows, view, state, theme, now } = model;
   const panes = panesOf(view).map(({ id }) => id);
-  if (columns < smallest.columns || rows < smallest.rows)
-    return { lines: tooSmall(model), shown: { ...nothingShown, panes } };
+  if (columns < minTerminalSize.columns || rows < minTerminalSize.rows)
+    return { lines: tooSmall(model), shown: { ...emptyLayout, panes } };
 
   const header = headerLine(
     view,
@@ -33,42 +33,46 @@ export function draw(model: Model): Drawn {
       holding: state.holding,
       refreshing: model.refreshing,
       readOnly: model.readOnly,
-      doing: doingHeader(model),
+      doing: activityHeader(model),
     },
     theme,
   );
   const reasons = [...noticeLines(model), ...reasonLines(view, columns, rows >= 50 ? 3 : 1, now, theme)];
-  const body: Body = { columns, lines: rows - 2 - reasons.length };
-  const { lines, shown } = (state.layers.length > 0 ? model.layered?.(model, body) : null) ?? overview(model, body);
+  const body: ScreenArea = { columns, lines: rows - 2 - reasons.length };
+  const { lines, shown } = (state.layers.length > 0 ? model.layered?.(model, body) : null) ?? drawOverview(model, body);
   const all = [header, ...reasons, ...lines.slice(0, body.lines), footerOf(model)];
   const above = 1 + reasons.length;
-  const spotAt: Shown['spotAt'] = (row, column) =>
+  const spotAt: ScreenLayout['spotAt'] = (row, column) =>
     row < above || row >= above + body.lines ? null : shown.spotAt(row - above, column);
   return { lines: all.map(theme.encode), shown: { ...shown, panes, spotAt } };
 }
 
-function timeOf({ state, now, clock = now, play = null, recorded = null }: Model): TimeMarks {
+function timeOf({ state, now, clock = now, play = null, recorded = null }: ScreenModel): TimeMarks {
   return { at: now, clock, past: state.past !== null, play, recorded };
 }
 
 /** Notices shown above the verdict reasons: the current note, a pending quit, and unhealed faults. */
-function noticeLines(model: Model): string[] {
+function noticeLines(model: ScreenModel): string[] {
   const { drills, leaving, columns, theme, state } = model;
   const { journal, progress } = drills ?? { journal: [], progress: null };
   const idle = drillStage(progress) !== 'running' && actionStage(model.actions?.progress ?? null) !== 'running';
-  const left = idle && state.past === null ? journal.length : 0;
+  const unhealedCount = idle && state.past === null ? journal.length : 0;
   // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
-  const changes = journal.every(({ drill }) => drill === 'action');
-  const note = state.note === null ? [] : wrap(clean(state.note.text), columns - 4).slice(0, 3);
+  const isOnlyFromActions = journal.every(({ drill }) => drill === 'action');
+  const note = state.note === null ? [] : wrap(sanitizeText(state.note.text), columns - 4).slice(0, 3);
   const texts = [
-    ...(leaving ? [leavingText(model)] : []),
-    ...(left === 0
+    ...(leaving ? [quitWaitText(model)] : []),
+    ...(unhealedCount === 0
       ? []
-      : changes
-        ? [`${plural(left, 'change')} left unfinished: H puts ${left === 1 ? 'it' : 'them'} right, then begin anew`]
-        : [`${plural(left, 'fault')} ${progress === null ? 'left from an earlier run' : 'still there'}: H heals`]),
+      : isOnlyFromActions
+        ? [
+            `${plural(unhealedCount, 'change')} left unfinished: H puts ${unhealedCount === 1 ? 'it' : 'them'} right, then begin anew`,
+          ]
+        : [
+            `${plural(unhealedCount, 'fault')} ${progress === null ? 'left from an earlier run' : 'still there'}: H heals`,
+          ]),
   ];
-  const line = (text: string, mark: Span = levelMark('degraded')): string =>
+  const line = (text: string, mark: TextSpan = levelMark('degraded')): string =>
     ` ${paintLine([mark, span(` ${text}`, 'strong')], columns - 2, theme)} `;
   const noteMark = state.note?.trouble === true ? levelMark('degraded') : span('›');
   return [
@@ -78,21 +82,21 @@ function noticeLines(model: Model): string[] {
 }
 
 /** Draws the footer: the relevant keys and, while a filter is being typed, its text and any error in it. */
-function footerOf(model: Model): string {
+function footerOf(model: ScreenModel): string {
   const { state, columns, theme } = model;
   const scopes = scopesOf(state);
   const ended = actionStage(model.actions?.progress ?? null) !== 'running';
-  const chooses = choosesIn(state.layers.at(-1));
+  const canChoose = hasChoices(state.layers.at(-1));
   const enabled = ({ intent, scope }: Binding) =>
-    isEnabled(state, intent) &&
+    isIntentEnabled(state, intent) &&
     // Hide the time step keys in the live view, and hide any key that would be refused.
     !(intent.ui === 'step' && state.past === null && !state.replay) &&
     refusalOf(state, intent) === null &&
     !(ended && intent.ui === 'action-stop') &&
-    !(!chooses && scope === 'dialog' && intent.ui === 'move');
+    !(!canChoose && scope === 'dialog' && intent.ui === 'move');
   const offered = (binding: Binding) => {
     if (!enabled(binding)) return null;
-    return state.holding && binding.intent.ui === 'hold' ? { ...binding, hint: release } : binding;
+    return state.holding && binding.intent.ui === 'hold' ? { ...binding, hint: resumeHint } : binding;
   };
   if (!state.typing) return footerLine(scopes, offered, columns, theme);
   const typed = filterOf(state);
@@ -101,7 +105,7 @@ function footerOf(model: Model): string {
   const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
   const before: Spans = [
     span('/', 'strong'),
-    span(ending(clean(typed, 4_000), Math.max(8, room)), state.typing === 'anew' ? 'picked' : 'plain'),
+    span(truncateStart(sanitizeText(typed, 4_000), Math.max(8, room)), state.typing === 'anew' ? 'picked' : 'plain'),
     span('▏'),
     ...(problem === null ? [] : [span(` ${problem}`, 'strong')]),
   ];
@@ -109,16 +113,16 @@ function footerOf(model: Model): string {
 }
 
 /** While the screen is held, the key that resumes it has the highest priority in the footer. */
-const release = { priority: 101, label: 'go on' };
+const resumeHint = { priority: 101, label: 'go on' };
 
 /** Whether a layer offers a choice, and so needs the move hint. Scrollable text shows its own scroll hint. */
-function choosesIn(top: Layer | undefined): boolean {
+function hasChoices(top: Layer | undefined): boolean {
   if (top?.kind === 'action') return (top.preview?.choices.length ?? 0) > 1;
   return top?.kind !== 'action-progress';
 }
 
 /** Returns the hit count so far, or the search error. Null if the result belongs to an earlier pattern. */
-function searchNote({ logs }: Model, typed: string): string | null {
+function searchNote({ logs }: ScreenModel, typed: string): string | null {
   const search = logs?.logs.finder.state ?? null;
   if (search === null || search.pattern !== typed) return null;
   if (search.trouble !== null) return search.trouble;
@@ -126,16 +130,16 @@ function searchNote({ logs }: Model, typed: string): string | null {
   return search.caughtUp ? found : `${found} so far`;
 }
 
-function tooSmall({ columns, rows, theme }: Model): readonly string[] {
+function tooSmall({ columns, rows, theme }: ScreenModel): readonly string[] {
   const texts = [
-    `paws-top needs ${smallest.columns}×${smallest.rows}`,
+    `paws-top needs ${minTerminalSize.columns}×${minTerminalSize.rows}`,
     `this terminal is ${columns}×${rows}`,
     'make it larger, or q to quit',
   ];
   const first = Math.max(0, Math.floor((rows - texts.length) / 2));
   return Array.from({ length: rows }, (_, row) => {
     const text = texts[row - first] ?? '';
-    const left = Math.max(0, Math.floor((columns - text.length) / 2));
-    return theme.encode(paintLine([span(' '.repeat(left)), span(text)], columns, theme));
+    const unhealedCount = Math.max(0, Math.floor((columns - text.length) / 2));
+    return theme.encode(paintLine([span(' '.repeat(unhealedCount)), span(text)], columns, theme));
   });
 }

@@ -1,16 +1,16 @@
 import { bytes, duration, percent } from '../../base/format.ts';
-import { worst } from '../../base/levels.ts';
-import type { View } from '../../monitor/types.ts';
-import { amountOf, clustersIn } from '../../stack/clusters.ts';
+import { worstLevelOf } from '../../base/levels.ts';
+import type { StackView } from '../../monitor/types.ts';
+import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
 import type { Level, Reason, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
-import { levelMark, levelSpans, sinceView } from '../../systems/kit/pane.ts';
+import { levelMark, levelSpans, viewAgeMs } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
-import { joinSpans, paintEnds, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
-import { clean } from '../../text/text.ts';
+import { joinSpans, paintLeftAndRight, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
-import { reasonLinked } from './links.ts';
+import { withReasonLink } from './links.ts';
 import { pastMarks, recordMarks, type TimeMarks, timeOfDay } from './time-marks.ts';
 
 export type HeaderOptions = {
@@ -24,20 +24,20 @@ export type HeaderOptions = {
 };
 
 /** Draws the first line: verdict, stack, remaining tolerance, resource usage and time. */
-export function headerLine(view: View | null, options: HeaderOptions, theme: Theme): string {
+export function headerLine(view: StackView | null, options: HeaderOptions, theme: Theme): string {
   const { columns, time: marksOfTime } = options;
   const time = timeOfDay(marksOfTime);
   const past = pastMarks(marksOfTime);
   const records = recordMarks(marksOfTime);
-  const room = columns - 2;
-  const line = (left: Spans, right: Spans) => ` ${paintEnds(left, right, room, theme)} `;
+  const width = columns - 2;
+  const line = (left: Spans, right: Spans) => ` ${paintLeftAndRight(left, right, width, theme)} `;
   if (view === null) return line([span('paws-top', 'strong'), span('  looking for the stack', 'faint')], time);
 
   const { report } = view;
-  const marksWith = (of: (marks: readonly Spans[]) => Spans | undefined): Spans[] => [
-    of(options.doing) ?? [],
-    of(records) ?? [],
-    of(past) ?? [],
+  const marksWith = (pick: (marks: readonly Spans[]) => Spans | undefined): Spans[] => [
+    pick(options.doing) ?? [],
+    pick(records) ?? [],
+    pick(past) ?? [],
     options.holding ? [span(' HELD ', 'picked'), span(` ${duration(marksOfTime.clock - view.snapshot.at)}`)] : [],
     options.refreshing ? [span('asking', 'strong')] : [],
   ];
@@ -45,9 +45,9 @@ export function headerLine(view: View | null, options: HeaderOptions, theme: The
   const shorter = marksWith((wordings) => wordings[1] ?? wordings[0]);
   const brief = marksWith((wordings) => wordings.at(-1));
   const verdict = levelSpans(report.verdict.level);
-  const stack: Spans = [span(clean(report.stack), 'strong')];
-  const profile: Spans = report.profile === null ? [] : [span(clean(report.profile))];
-  const amount: Spans = [span(amountOf(report))];
+  const stack: Spans = [span(sanitizeText(report.stack), 'strong')];
+  const profile: Spans = report.profile === null ? [] : [span(sanitizeText(report.profile))];
+  const amount: Spans = [span(describeStackSize(report))];
   const whole = joinSpans([stack, profile, amount], ' · ');
   const right = [...marks, usageSpans(report), time];
 
@@ -57,7 +57,7 @@ export function headerLine(view: View | null, options: HeaderOptions, theme: The
     { left: [verdict, joinSpans([stack, profile], ' · '), toleranceSpans(report)], right },
     { left: [verdict, toleranceSpans(report)], right },
     { left: [verdict, stack, toleranceSpans(report)], right: [...marks, time] },
-    ...[toleranceSpans(report), troubledSpans(report), []].flatMap((left) =>
+    ...[toleranceSpans(report), unhealthyToleranceSpans(report), []].flatMap((left) =>
       [[...marks, time], marks, [...shorter, time], shorter, [...brief, time], brief].map((end) => ({
         left: [verdict, left],
         right: end,
@@ -66,7 +66,7 @@ export function headerLine(view: View | null, options: HeaderOptions, theme: The
   ];
   const widthOf = ({ left, right: end }: (typeof candidates)[number]) =>
     spansWidth(joinSpans(left, '   ')) + spansWidth(joinSpans(end, '  ')) + 2;
-  const chosen = candidates.find((candidate) => widthOf(candidate) <= room) ?? {
+  const chosen = candidates.find((candidate) => widthOf(candidate) <= width) ?? {
     left: [verdict],
     right: [past.at(-1) ?? [], time],
   };
@@ -78,7 +78,7 @@ function toleranceSpans(report: Report, only?: (level: Level) => boolean): Spans
   const shown = systemNames.flatMap((kind): Spans[] => {
     const { short = kind, canLose }: System = systems[kind];
     const parts = clustersIn(report, kind).map((cluster) => cluster.report);
-    const verdict = worst(parts.map((part) => ({ level: part.verdict })));
+    const verdict = worstLevelOf(parts.map((part) => ({ level: part.verdict })));
     if (parts.length === 0 || only?.(verdict) === false) return [];
     if (verdict === 'down') return [[span(`${short} `, 'faint'), span('✖', 'bad')]];
     if (verdict === 'unknown') return [[span(`${short} `, 'faint'), span('?', 'warning')]];
@@ -90,7 +90,7 @@ function toleranceSpans(report: Report, only?: (level: Level) => boolean): Spans
 }
 
 /** Shows the tolerance of unhealthy systems only, for narrow screens. */
-const troubledSpans = (report: Report): Spans => toleranceSpans(report, (level) => level !== 'ok');
+const unhealthyToleranceSpans = (report: Report): Spans => toleranceSpans(report, (level) => level !== 'ok');
 
 function usageSpans({ containers, engine }: Report): Spans {
   const sum = (values: readonly (number | null)[]) =>
@@ -107,24 +107,30 @@ function usageSpans({ containers, engine }: Report): Spans {
 }
 
 /** Draws up to `most` reasons why the stack is not ok, worst first. The last line shows how many more there are. */
-export function reasonLines(view: View | null, columns: number, most: number, now: number, theme: Theme): string[] {
+export function reasonLines(
+  view: StackView | null,
+  columns: number,
+  maxLines: number,
+  now: number,
+  theme: Theme,
+): string[] {
   if (view === null) return [];
-  const reasons = reasonsOf(view, now);
-  const shown = reasons.slice(0, Math.max(1, most));
+  const reasons = verdictReasonsOf(view, now);
+  const shown = reasons.slice(0, Math.max(1, maxLines));
   const hidden = reasons.length - shown.length;
   return shown.map((reason, index) => {
     const more = hidden > 0 && index === shown.length - 1 ? ` +${hidden} more (v)` : '';
-    const room = columns - 2 - more.length;
-    const line = reasonLinked([levelMark(reason.level), span(` ${clean(reason.text)}`)], view, reason);
-    return ` ${paintLine(line, room, theme)}${theme.paint.faint(more)} `;
+    const width = columns - 2 - more.length;
+    const line = withReasonLink([levelMark(reason.level), span(` ${sanitizeText(reason.text)}`)], view, reason);
+    return ` ${paintLine(line, width, theme)}${theme.paint.faint(more)} `;
   });
 }
 
 /** Returns the verdict reasons. A lost engine connection comes first, because the other reasons may then be stale. */
-export function reasonsOf(view: View, now: number): readonly Reason[] {
+export function verdictReasonsOf(view: StackView, now: number): readonly Reason[] {
   const { engine, verdict } = view.report;
   if (engine.state === 'connected') return verdict.reasons;
-  const lost = view.snapshot.at - view.snapshot.engine.since + sinceView(view, now);
+  const lost = view.snapshot.at - view.snapshot.engine.since + viewAgeMs(view, now);
   const why = engine.error === undefined ? '' : `: ${engine.error}`;
   const text =
     engine.version === null

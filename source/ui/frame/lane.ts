@@ -1,8 +1,8 @@
-import type { Lane } from '../../systems/kit/drills/types.ts';
-import { type Span, type Spans, span } from '../../text/spans.ts';
+import type { WriteLane } from '../../systems/kit/drills/types.ts';
+import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 
 /** The glyphs of a lane (a strip of write outcomes over time), with labels for wide and narrow screens. */
-export const laneLegend: readonly (readonly [Span, wide: string, narrow: string])[] = [
+export const laneLegend: readonly (readonly [TextSpan, wide: string, narrow: string])[] = [
   [span('█', 'good'), 'acknowledged', 'acked'],
   [span('▄', 'warning'), 'only some', 'some'],
   [span('✖', 'bad'), 'failed', 'failed'],
@@ -11,12 +11,12 @@ export const laneLegend: readonly (readonly [Span, wide: string, narrow: string]
   [span('│', 'strong'), 'the fault', 'fault'],
 ];
 const [acked, some, failed, unknown, nothing, fault] = laneLegend.map(([glyph]) => glyph) as [
-  Span,
-  Span,
-  Span,
-  Span,
-  Span,
-  Span,
+  TextSpan,
+  TextSpan,
+  TextSpan,
+  TextSpan,
+  TextSpan,
+  TextSpan,
 ];
 
 type Slice = { readonly acked: number; readonly failed: number; readonly indeterminate: number };
@@ -25,11 +25,11 @@ type Slice = { readonly acked: number; readonly failed: number; readonly indeter
  * Draws write outcomes as a strip with one glyph per time slice, newest last, and a bar at the fault injection. With
  * `whole`, slices are merged until the entire lane fits. Otherwise the newest slices are shown, right-aligned.
  */
-export function laneSpans(lane: Lane, options: { columns: number; injected: boolean; whole: boolean }): Spans {
+export function laneSpans(lane: WriteLane, options: { columns: number; injected: boolean; whole: boolean }): Spans {
   const { columns, injected, whole } = options;
   const slices = slicesOf(lane);
   const at = injected ? Math.max(0, Math.min(slices.length, Math.round(-lane.fromMs / lane.sliceMs))) : slices.length;
-  const size = whole ? laneGroup(lane, columns) : 1;
+  const size = whole ? slicesPerGlyph(lane, columns) : 1;
   // Group outwards from the fault in both directions, so that no group spans the injection.
   const cells = [
     ...grouped(slices.slice(0, at).reverse(), size).reverse().map(glyphOf),
@@ -41,13 +41,13 @@ export function laneSpans(lane: Lane, options: { columns: number; injected: bool
 }
 
 /** Returns how many slices each glyph must represent for the entire lane to fit in `columns`. */
-export function laneGroup(lane: Lane, columns: number): number {
+export function slicesPerGlyph(lane: WriteLane, columns: number): number {
   const amount = slicesOf(lane).length;
   // Reserve one column for the fault bar and one on each side for an incomplete group.
   return Math.max(1, amount + 1 <= columns ? 1 : Math.ceil(amount / Math.max(1, columns - 3)));
 }
 
-function slicesOf(lane: Lane): Slice[] {
+function slicesOf(lane: WriteLane): Slice[] {
   const amount = Math.max(lane.acked.length, lane.failed.length, lane.indeterminate.length);
   return Array.from({ length: amount }, (_, index) => ({
     acked: lane.acked[index] ?? 0,
@@ -65,7 +65,7 @@ function grouped(slices: readonly Slice[], size: number): Slice[] {
   });
 }
 
-function glyphOf(slice: Slice): Span {
+function glyphOf(slice: Slice): TextSpan {
   if (slice.acked > 0) return slice.failed + slice.indeterminate > 0 ? some : acked;
   return slice.failed > 0 ? failed : slice.indeterminate > 0 ? unknown : nothing;
 }

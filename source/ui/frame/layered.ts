@@ -1,4 +1,4 @@
-import { actionDialog, askDialog } from '../actions/action-dialog.ts';
+import { actionDialog, actionInputDialog } from '../actions/action-dialog.ts';
 import { progressPanel } from '../actions/action-progress.ts';
 import { actionsMenu, offersIn } from '../actions/actions.ts';
 import { beneathActions } from '../actions/state-actions.ts';
@@ -8,37 +8,37 @@ import { doctorScreen } from '../doctor/doctor.ts';
 import { drillScreen } from '../drills/drill.ts';
 import { drillsScreen } from '../drills/drills.ts';
 import { eventsScreen } from '../events/events.ts';
-import { closeTop, type Shown, type UiState } from '../layers.ts';
-import { overview } from '../overview/overview.ts';
+import { closeTop, type ScreenLayout, type UiState } from '../layers.ts';
+import { drawOverview } from '../overview/overview.ts';
 import { helpScreen } from '../palette/help.ts';
 import { paletteMenu, sortMenu } from '../palette/menu.ts';
 import { sessionScreen, sessionsScreen } from '../sessions/sessions.ts';
 import { dialogLines } from './dialogs.ts';
 import type { Menu } from './menu.ts';
-import type { Body, Drawn, Model } from './screen.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
 
 /** Draws the top layer, together with the part of the lower layers that it leaves visible. */
-export function bodyOf(model: Model, body: Body): Drawn {
+export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen {
   const top = model.state.layers.at(-1);
   const below = closeTop(model.state);
-  const room = body.lines - 2;
+  const maxLines = body.lines - 2;
   /** Draws the layer below. Also the fallback for a log whose code is not loaded yet. */
-  const beneath = () => bodyOf({ ...model, state: below }, body);
+  const beneath = () => drawLayers({ ...model, state: below }, body);
   /** Draws a dialog or menu over the bottom of the underlying screen, which then ignores the mouse. */
   const over = (
     state: UiState,
     lines: readonly string[],
-    known: Partial<Shown> = {},
+    overrides: Partial<ScreenLayout> = {},
     choiceAt: Menu['choiceAt'] = () => null,
-  ): Drawn => {
-    const under = bodyOf({ ...model, state }, body);
+  ): RenderedScreen => {
+    const under = drawLayers({ ...model, state }, body);
     const first = body.lines - lines.length;
-    const spotAt: Shown['spotAt'] = (row) => (row < first ? null : { pane: null, index: choiceAt(row - first) });
-    return { lines: [...under.lines.slice(0, first), ...lines], shown: { ...under.shown, ...known, spotAt } };
+    const spotAt: ScreenLayout['spotAt'] = (row) => (row < first ? null : { pane: null, index: choiceAt(row - first) });
+    return { lines: [...under.lines.slice(0, first), ...lines], shown: { ...under.shown, ...overrides, spotAt } };
   };
   switch (top?.kind) {
     case undefined:
-      return overview(model, body);
+      return drawOverview(model, body);
     case 'detail':
       return detailScreen(top, model, body);
     case 'events':
@@ -57,7 +57,7 @@ export function bodyOf(model: Model, body: Body): Drawn {
       return sessionScreen(top, model, body);
     case 'actions': {
       const offers = offersIn(top, model);
-      const menu = actionsMenu(top, offers, model, Math.min(room, mostMenu));
+      const menu = actionsMenu(top, offers, model, Math.min(maxLines, maxMenuLines));
       return over(beneathActions(model.state), menu.lines, { lines: menu.choices, offers }, menu.choiceAt);
     }
     case 'action-ask':
@@ -67,7 +67,7 @@ export function bodyOf(model: Model, body: Body): Drawn {
         top.kind === 'action'
           ? actionDialog(top, model, body.lines)
           : top.kind === 'action-ask'
-            ? askDialog(top, model, body.lines)
+            ? actionInputDialog(top, model, body.lines)
             : progressPanel(top, model, body.lines);
       return over(beneathActions(model.state), panel.lines, { lines: panel.all, page: panel.page }, panel.choiceAt);
     }
@@ -81,7 +81,7 @@ export function bodyOf(model: Model, body: Body): Drawn {
     case 'log-save':
       return over(below, dialogLines(top, model, body.lines));
     case 'palette': {
-      const { lines, choices, choiceAt, commands } = paletteMenu(top, model, room);
+      const { lines, choices, choiceAt, commands } = paletteMenu(top, model, maxLines);
       return over(below, lines, { lines: choices, commands }, choiceAt);
     }
     case 'connections':
@@ -90,10 +90,10 @@ export function bodyOf(model: Model, body: Body): Drawn {
     case 'log-services': {
       const menu =
         top.kind === 'connections'
-          ? connectionsMenu(top, model, room)
+          ? connectionsMenu(top, model, maxLines)
           : top.kind === 'sort'
-            ? sortMenu(top, beneath().shown.sortable, model, room)
-            : model.logs?.menu(top, model, room);
+            ? sortMenu(top, beneath().shown.sortable, model, maxLines)
+            : model.logs?.menu(top, model, maxLines);
       return menu === undefined ? beneath() : over(below, menu.lines, { lines: menu.choices }, menu.choiceAt);
     }
     default:
@@ -102,4 +102,4 @@ export function bodyOf(model: Model, body: Body): Drawn {
 }
 
 /** Maximum height of the actions menu, so that the stack stays visible above it. */
-const mostMenu = 22;
+const maxMenuLines = 22;

@@ -1,18 +1,18 @@
-import type { Part } from '../../base/events.ts';
-import type { View } from '../../monitor/types.ts';
+import type { StackComponent } from '../../base/events.ts';
+import type { StackView } from '../../monitor/types.ts';
 import type { Incident } from '../../stack/incidents.ts';
-import { servedBy, takesWrites } from '../../stack/parts.ts';
+import { isWriteTarget, servedBy } from '../../stack/parts.ts';
 import type { Reason } from '../../stack/report.ts';
 import type { Spans } from '../../text/spans.ts';
 
-type Seen = Pick<View, 'snapshot' | 'incidents'>;
+type LinkView = Pick<StackView, 'snapshot' | 'incidents'>;
 
 const minuteMs = 60_000;
 
 /** Turns a line into a hyperlink to the graphs for the incident's period, if the `observe` services are running. */
-export function incidentLinked(
+export function withIncidentLink(
   spans: Spans,
-  view: Seen | null,
+  view: LinkView | null,
   incident: Pick<Incident, 'system' | 'from' | 'to'>,
 ): Spans {
   if (view?.snapshot.graphs === undefined) return spans;
@@ -29,9 +29,9 @@ export function incidentLinked(
 }
 
 /** Links a verdict reason to the graphs for its open incident, or else for the last ten minutes. */
-export function reasonLinked(spans: Spans, view: Seen | null, { system }: Reason): Spans {
+export function withReasonLink(spans: Spans, view: LinkView | null, { system }: Reason): Spans {
   const open = view?.incidents.findLast((incident) => incident.open.includes(system));
-  return incidentLinked(
+  return withIncidentLink(
     spans,
     view,
     open ?? { system, from: minuteOf(view?.snapshot.at ?? 0) - 10 * minuteMs, to: null },
@@ -42,24 +42,24 @@ export function reasonLinked(spans: Spans, view: Seen | null, { system }: Reason
 const minuteOf = (at: number): number => at - (at % minuteMs);
 
 /** Returns the dashboard name, matching the file names in compose/grafana/dashboards. */
-function dashboardOf(part: Part): string {
+function dashboardOf(part: StackComponent): string {
   if (part === 'engine') return 'overview';
   if (part === 'containers') return 'application';
-  return takesWrites(part) ? part : (servedBy(part) ?? 'proxies');
+  return isWriteTarget(part) ? part : (servedBy(part) ?? 'proxies');
 }
 
 /** Builds a Prometheus graph path. Debian's Prometheus only has the classic UI, which takes times in UTC. */
-function graphPath(part: Part, from: number, to: number): string {
+function graphPath(part: StackComponent, from: number, to: number): string {
   const expr =
     part === 'engine' || part === 'containers' ? 'paws_top_stack_verdict' : `paws_top_verdict{system="${part}"}`;
   const end = minuteOf(to) + minuteMs;
-  const asked = {
+  const params = {
     expr,
     tab: '0',
     range_input: `${Math.ceil((end - from) / minuteMs)}m`,
     end_input: (new Date(end).toJSON() ?? '').slice(0, 16).replace('T', ' '),
   };
-  return `classic/graph?${Object.entries(asked)
+  return `classic/graph?${Object.entries(params)
     .map(([name, value]) => `g0.${name}=${encodeURIComponent(value)}`)
     .join('&')}`;
 }

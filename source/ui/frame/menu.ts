@@ -1,7 +1,7 @@
-import { paintEnds, paintLine, paintPicked, type Spans, span, spansWidth } from '../../text/spans.ts';
-import { fill } from '../../text/text.ts';
+import { paintLeftAndRight, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { padToWidth } from '../../text/text.ts';
 import type { Theme } from '../../text/theme.ts';
-import type { Model } from './screen.ts';
+import type { ScreenModel } from './screen.ts';
 
 /** A menu at the bottom of the screen: its lines, the number of choices, and a lookup from line to choice. */
 export type Menu = {
@@ -14,11 +14,11 @@ export function menuOf(
   title: Spans,
   rows: readonly (readonly [Spans, Spans])[],
   index: number,
-  { columns, theme }: Model,
-  room: number,
+  { columns, theme }: ScreenModel,
+  maxLines: number,
   empty: string,
 ): Menu {
-  const height = Math.max(1, Math.min(rows.length, room - 2));
+  const height = Math.max(1, Math.min(rows.length, maxLines - 2));
   const at = Math.min(index, rows.length - 1);
   const top = Math.max(0, Math.min(rows.length - height, at - Math.floor(height / 2)));
   const inner = columns - 4;
@@ -26,7 +26,7 @@ export function menuOf(
     .slice(top, top + height)
     .map(([left, right], row) =>
       top + row === at
-        ? `  ${paintPicked([span(joined(left, right, inner))], inner, theme)}  `
+        ? `  ${paintSelectedLine([span(joined(left, right, inner))], inner, theme)}  `
         : `  ${paintBoth(left, right, inner, theme)}  `,
     );
   const rule = theme.paint.faint('─'.repeat(columns));
@@ -34,7 +34,7 @@ export function menuOf(
   const corner = rows.length > height ? [span(`${top + 1}–${top + height} of ${rows.length}`, 'faint')] : [];
   const none = `  ${paintLine([span(empty, 'faint')], inner, theme)}  `;
   return {
-    lines: [rule, `  ${paintEnds(title, corner, inner, theme)}  `, ...(rows.length === 0 ? [none] : lines)],
+    lines: [rule, `  ${paintLeftAndRight(title, corner, inner, theme)}  `, ...(rows.length === 0 ? [none] : lines)],
     choices: rows.length,
     choiceAt: (line) => (line >= 2 && line < 2 + lines.length ? top + line - 2 : null),
   };
@@ -51,5 +51,5 @@ function paintBoth(left: Spans, right: Spans, columns: number, theme: Theme): st
 function joined(left: Spans, right: Spans, columns: number): string {
   const text = (spans: Spans) => spans.map((part) => part.text).join('');
   const end = text(right);
-  return fill(text(left), Math.max(0, columns - end.length - 1)) + (end === '' ? '' : ` ${end}`);
+  return padToWidth(text(left), Math.max(0, columns - end.length - 1)) + (end === '' ? '' : ` ${end}`);
 }

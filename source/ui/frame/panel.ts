@@ -1,6 +1,13 @@
 import { plural } from '../../base/format.ts';
-import { hung, paintEnds, paintLine, paintPicked, type Spans, span } from '../../text/spans.ts';
-import type { Model } from './screen.ts';
+import {
+  hangingIndentSpans,
+  paintLeftAndRight,
+  paintLine,
+  paintSelectedLine,
+  type Spans,
+  span,
+} from '../../text/spans.ts';
+import type { ScreenModel } from './screen.ts';
 
 /** A panel at the bottom of the screen: its lines, and the sizes that the reducer needs for scrolling. */
 export type Panel = {
@@ -24,24 +31,24 @@ type Content = {
 };
 
 /** Draws the title, body and footer in at most `room` lines. A body that does not fit is shown from `top`. */
-export function panelOf({ title, text, top, foot }: Content, { columns, theme }: Model, room: number): Panel {
+export function panelOf({ title, text, top, foot }: Content, { columns, theme }: ScreenModel, maxLines: number): Panel {
   const inner = columns - 4;
-  const page = Math.max(1, room - 2 - foot.length);
+  const page = Math.max(1, maxLines - 2 - foot.length);
   const last = Math.max(0, text.length - page);
   const from = Math.min(top ?? last, last);
   const hidden = text.length - page;
   // Separate the footer from the body with a blank line if there is room.
   const gap: readonly PanelLine[] = foot.length > 0 && text.length > 0 && hidden < 0 ? [{ spans: [] }] : [];
-  const shown = [...text.slice(from, from + page), ...gap, ...foot].slice(-Math.max(1, room - 2));
+  const shown = [...text.slice(from, from + page), ...gap, ...foot].slice(-Math.max(1, maxLines - 2));
   const corner =
     hidden > 0
       ? [span(last === from ? `${plural(from, 'line')} above` : `${plural(last - from, 'more line')}: PgDn`, 'faint')]
       : [];
-  const paint = ({ spans, picked }: PanelLine) => (picked ? paintPicked : paintLine)(spans, inner, theme);
+  const paint = ({ spans, picked }: PanelLine) => (picked ? paintSelectedLine : paintLine)(spans, inner, theme);
   return {
     lines: [
       theme.paint.faint('─'.repeat(columns)),
-      `  ${paintEnds(title, corner, inner, theme)}  `,
+      `  ${paintLeftAndRight(title, corner, inner, theme)}  `,
       ...shown.map((line) => `  ${paint(line)}  `),
     ],
     all: text.length,
@@ -51,5 +58,5 @@ export function panelOf({ title, text, top, foot }: Content, { columns, theme }:
 }
 
 /** Wraps text into panel lines, with a leading mark and a hanging indent. */
-export const marked = (mark: Spans, text: string, columns: number): readonly PanelLine[] =>
-  hung([...mark, span(' ')], text, columns).map((spans) => ({ spans }));
+export const markedPanelLines = (mark: Spans, text: string, columns: number): readonly PanelLine[] =>
+  hangingIndentSpans([...mark, span(' ')], text, columns).map((spans) => ({ spans }));

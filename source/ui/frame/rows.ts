@@ -1,8 +1,8 @@
 import type { Spans } from '../../text/spans.ts';
-import type { Section } from '../../text/table.ts';
+import type { TableSection } from '../../text/table.ts';
 
 /** Counts the lines of the tables, including headings but not the gaps between tables. */
-export const linesOf = (sections: readonly Section[]): number =>
+export const countTableLines = (sections: readonly TableSection[]): number =>
   sections.reduce((sum, part) => sum + part.keys.length + (part.headed ? 1 : 0), 0);
 
 type Row = { readonly key: string | null; readonly spans: Spans };
@@ -17,9 +17,9 @@ type Rows = {
   before(line: number): number;
 };
 
-export function rowsOf(sections: readonly Section[], columns: number, lines: number): Rows {
+export function tableRowsOf(sections: readonly TableSection[], columns: number, lines: number): Rows {
   // Tables are separated by a gap if there is room. If even the rows do not fit, later tables lose their headings.
-  const spare = lines - linesOf(sections);
+  const spare = lines - countTableLines(sections);
   let amount = 0;
   const parts = sections.map((section, index) => {
     const gap = index > 0 && spare >= sections.length - 1 ? 1 : 0;
@@ -51,7 +51,7 @@ export function rowsOf(sections: readonly Section[], columns: number, lines: num
 }
 
 /** Returns the rows that fit: the first page if it has the selection, else a page around it. The first heading is pinned. */
-export function windowOf(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
+export function visibleRowsOf(rows: Rows, selected: string | undefined, lines: number, newest: boolean) {
   const range = (from: number, to: number) =>
     Array.from({ length: Math.max(0, to - from) }, (_, index) => rows.at(from + index));
   if (rows.amount <= lines) return { rows: range(0, rows.amount), hidden: 0, from: 1, to: rows.amount };

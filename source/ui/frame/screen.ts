@@ -1,24 +1,24 @@
-import type { Play, Position, View } from '../../monitor/types.ts';
+import type { PlaybackControls, StackView, TimePosition } from '../../monitor/types.ts';
 import type { Doctor } from '../../systems/kit/check.ts';
-import type { Connection } from '../../systems/kit/console-types.ts';
+import type { ConnectionString } from '../../systems/kit/console-types.ts';
 import type { DrillPlan, DrillProgress, DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
-import type { SessionsSeen } from '../../systems/kit/sessions.ts';
+import type { SessionsState } from '../../systems/kit/sessions.ts';
 import type { Action, ActionProgress } from '../../systems/kit/types.ts';
 import type { Theme } from '../../text/theme.ts';
-import type { Shown, UiState } from '../layers.ts';
+import type { ScreenLayout, UiState } from '../layers.ts';
 import type { LogsModel } from '../logs/log-types.ts';
 
 /** Code that is loaded lazily, after the first frame. Each field is null until it is loaded. */
-export type Loaded = {
+export type LazyUiParts = {
   /** Draws the layers above the overview. */
-  readonly layered: ((model: Model, body: Body) => Drawn) | null;
+  readonly layered: ((model: ScreenModel, body: ScreenArea) => RenderedScreen) | null;
   readonly logs: LogsModel | null;
 };
 
 /** All input needed to draw a frame. The same model always produces the same lines. */
-export type Model = Loaded & {
+export type ScreenModel = LazyUiParts & {
   /** The latest view, or the frozen one while the screen is held. Null until the first view arrives. */
-  readonly view: View | null;
+  readonly view: StackView | null;
   readonly state: UiState;
   readonly columns: number;
   readonly rows: number;
@@ -41,13 +41,13 @@ export type Model = Loaded & {
   readonly drills: DrillsModel | null;
   /** Null if actions are unavailable. */
   readonly actions: ActionsModel | null;
-  readonly connections: readonly Connection[] | null;
+  readonly connections: readonly ConnectionString[] | null;
   readonly doctor: Pick<Doctor, 'latest' | 'doing'> | null;
-  readonly sessions?: SessionsSeen | null;
+  readonly sessions?: SessionsState | null;
 };
 
 /** The playback state of a recording. */
-export type PlayModel = Pick<Play, 'name' | 'speed'> & Position;
+export type PlayModel = Pick<PlaybackControls, 'name' | 'speed'> & TimePosition;
 
 export type DrillsModel = {
   /** Plans every drill against the current view; called only when displayed. Null while prerequisites are being checked. */
@@ -67,7 +67,7 @@ export type ActionsModel = {
 };
 
 /** Rendered lines, each as wide as the terminal, and the layout information that the reducer needs. */
-export type Drawn = { readonly lines: readonly string[]; readonly shown: Shown };
+export type RenderedScreen = { readonly lines: readonly string[]; readonly shown: ScreenLayout };
 
 /** The size of the area between header and footer. */
-export type Body = { readonly columns: number; readonly lines: number };
+export type ScreenArea = { readonly columns: number; readonly lines: number };

@@ -1,37 +1,41 @@
-import { frameLines, insideOf } from '../../text/box.ts';
-import { paintLine, paintPicked, type Spans, span } from '../../text/spans.ts';
-import { clean } from '../../text/text.ts';
-import { filterOf, nothingShown } from '../layers.ts';
+import { frameInnerSize, frameLines } from '../../text/box.ts';
+import { paintLine, paintSelectedLine, type Spans, span } from '../../text/spans.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { emptyLayout, filterOf } from '../layers.ts';
 import { frameFor } from '../overview/layout.ts';
-import type { Body, Drawn, Model } from './screen.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';
 
 /** An array of lines, or an object that builds only the requested lines on demand. */
-export type Lines = { readonly length: number; slice(from: number, to: number): readonly Spans[] };
+export type LazyLines = { readonly length: number; slice(from: number, to: number): readonly Spans[] };
 
 /** A range of lines; `to` is exclusive. */
-export type Range = { readonly from: number; readonly to: number };
+export type LineRange = { readonly from: number; readonly to: number };
 
 /** Draws a scrollable layer starting at line `top`. The lines in `picked` are highlighted. */
-export function scrolled(
+export function drawScrollable(
   title: Spans,
-  lines: Lines,
+  lines: LazyLines,
   top: number,
-  model: Model,
-  body: Body,
-  picked: Range = { from: 0, to: 0 },
-): Drawn {
+  model: ScreenModel,
+  body: ScreenArea,
+  picked: LineRange = { from: 0, to: 0 },
+): RenderedScreen {
   const frame = frameFor(model);
-  const inside = insideOf(frame, body.columns, body.lines);
+  const inside = frameInnerSize(frame, body.columns, body.lines);
   const last = Math.max(0, lines.length - inside.lines);
   const from = Math.max(0, Math.min(top, last));
   const shown = lines.slice(from, from + inside.lines);
   const filter = filterOf(model.state);
   const corner: Spans = [
-    ...(filter === '' ? [] : [span('filter ', 'faint'), span(`${clean(filter)} `, 'strong')]),
+    ...(filter === '' ? [] : [span('filter ', 'faint'), span(`${sanitizeText(filter)} `, 'strong')]),
     ...(last > 0 ? [span(`${from + 1}–${from + shown.length} of ${lines.length}`, 'faint')] : []),
   ];
   const painted = shown.map((line, row) =>
-    (from + row >= picked.from && from + row < picked.to ? paintPicked : paintLine)(line, inside.columns, model.theme),
+    (from + row >= picked.from && from + row < picked.to ? paintSelectedLine : paintLine)(
+      line,
+      inside.columns,
+      model.theme,
+    ),
   );
   return {
     lines: frameLines(
@@ -40,7 +44,7 @@ export function scrolled(
       model.theme,
     ),
     shown: {
-      ...nothingShown,
+      ...emptyLayout,
       lines: lines.length,
       page: Math.max(1, inside.lines),
       // Maps a row below the title to a line index. The layer decides which lines are selectable.

@@ -1,7 +1,7 @@
 import { bytes, duration, elapsed } from '../../base/format.ts';
 import { type Spans, span } from '../../text/spans.ts';
-import { clean } from '../../text/text.ts';
-import { clock } from '../overview/timeline.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
 
 /** The displayed time and the recording state, as shown in the header. */
 export type TimeMarks = {
@@ -24,18 +24,18 @@ export type TimeMarks = {
 export function pastMarks({ at, clock: now, past, play }: TimeMarks): readonly Spans[] {
   if (play !== null) {
     const { range, moves } = play;
-    const stands = range !== null && at >= range.to ? ' ended' : ' stopped';
+    const stoppedLabel = range !== null && at >= range.to ? ' ended' : ' stopped';
     // When playback is stopped, show the speed only if it is not 1x.
     const pace = moves || play.speed !== 1 ? ` ${play.speed}x` : '';
-    const going: Spans = [...(moves ? [] : [span(stands, 'strong')]), span(pace)];
-    const brief: Spans = [span(' REPLAY ', 'picked'), ...going];
-    const named: Spans = [span(` REPLAY ${clean(play.name, 40)} `, 'picked'), ...going];
+    const playbackState: Spans = [...(moves ? [] : [span(stoppedLabel, 'strong')]), span(pace)];
+    const brief: Spans = [span(' REPLAY ', 'picked'), ...playbackState];
+    const named: Spans = [span(` REPLAY ${sanitizeText(play.name, 40)} `, 'picked'), ...playbackState];
     if (range === null) return [named, brief];
-    const place = span(` ${elapsed(at - range.from)} of ${elapsed(range.to - range.from)}`, 'faint');
-    return [[...named, place], [...brief, place], brief];
+    const position = span(` ${elapsed(at - range.from)} of ${elapsed(range.to - range.from)}`, 'faint');
+    return [[...named, position], [...brief, position], brief];
   }
   if (!past) return [];
-  const mark = span(` PAST ${clock(at)} `, 'picked');
+  const mark = span(` PAST ${formatTimeOfDay(at)} `, 'picked');
   return [[mark, span(` −${elapsed(now - at)}`)], [mark]];
 }
 
@@ -49,10 +49,10 @@ export function recordMarks({ clock: now, recorded }: TimeMarks): readonly Spans
 /** Returns the time of day, unless the PAST indicator shows it. A recording from another day also gets its date. */
 export function timeOfDay({ at, clock: now, past, play }: TimeMarks): Spans {
   if (past) return [];
-  if (play === null) return [span(clock(now))];
+  if (play === null) return [span(formatTimeOfDay(now))];
   const day = new Date(at);
   const date = [day.getFullYear(), day.getMonth() + 1, day.getDate()].map((part) => String(part).padStart(2, '0'));
   return day.toDateString() === new Date(now).toDateString()
-    ? [span(clock(at))]
-    : [span(`${date.join('-')} `, 'faint'), span(clock(at))];
+    ? [span(formatTimeOfDay(at))]
+    : [span(`${date.join('-')} `, 'faint'), span(formatTimeOfDay(at))];
 }

@@ -2,45 +2,49 @@ import { useApp, useWindowSize } from 'ink';
 import { useEffect, useReducer, useRef, useState, useSyncExternalStore } from 'react';
 import type { Theme } from '../../text/theme.ts';
 import { actionStage } from '../actions/state-actions.ts';
-import type { Lending } from '../connections/lend-terminal.ts';
+import type { TerminalHandover } from '../connections/lend-terminal.ts';
 import { drillStage } from '../drills/state-drills.ts';
-import type { Ground, Hands, Opened } from '../feature.ts';
+import type { FeatureContext, FeatureEffects, ScreenEnvironment } from '../feature.ts';
 import { features } from '../features.ts';
-import { initialState, type Shown, type UiState } from '../layers.ts';
-import { keysFor } from '../means.ts';
-import { pastOf, playOf } from '../past/feature.ts';
-import { placedAt } from '../past/state-past.ts';
-import type { Leaving } from '../terminal/terminal.ts';
+import { initialState, type ScreenLayout, type UiState } from '../layers.ts';
+import { availableKeysFor } from '../means.ts';
+import { pastTimeOf, playbackOf } from '../past/feature.ts';
+import { withDisplayedTime } from '../past/state-past.ts';
+import type { ExitPendingStore } from '../terminal/terminal.ts';
 import { draw } from './draw.ts';
-import type { Drawn, Loaded, Model } from './screen.ts';
+import type { LazyUiParts, RenderedScreen, ScreenModel } from './screen.ts';
 import { useTick, useView } from './use-view.ts';
 
-export type ScreenProps = Opened & {
+export type ScreenProps = ScreenEnvironment & {
   readonly readOnly: boolean;
   readonly theme: Theme;
-  readonly leaving: Leaving;
-  readonly lend: Lending['lend'];
+  readonly leaving: ExitPendingStore;
+  readonly lend: TerminalHandover['lend'];
 };
 
 /** Holds the UI state, draws the frame from it, and creates the context and effects of the features. */
-export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly Hands[]; drawn: Drawn } {
+export function useScreen(props: ScreenProps): {
+  ground: FeatureContext;
+  hands: readonly FeatureEffects[];
+  drawn: RenderedScreen;
+} {
   const { monitor, means, readOnly, theme, clock, pace, lend } = props;
   const { drills, actions, connections, doctor, sessions, travel, reportAt, recording } = means;
-  const [kept, setState] = useState<UiState>(() => ({ ...initialState, ...keysFor(means) }));
-  const latest = useRef(kept);
-  const loaded = useRef<Loaded>({ layered: null, logs: null });
+  const [storedState, setState] = useState<UiState>(() => ({ ...initialState, ...availableKeysFor(means) }));
+  const latest = useRef(storedState);
+  const loaded = useRef<LazyUiParts>({ layered: null, logs: null });
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const { columns, rows } = useWindowSize();
   const { suspendTerminal } = useApp();
   const store = travel?.store ?? monitor.store;
   // The store reports a step in time before the UI state is updated, so apply the position here.
-  const state = placedAt(kept, pastOf(travel));
+  const state = withDisplayedTime(storedState, pastTimeOf(travel));
   const view = useView(store, state.holding);
   useTick(clock, store);
   const leaving = useSyncExternalStore(props.leaving.subscribe, props.leaving.get);
 
   const at = travel?.position().at ?? clock.now();
-  const modelOf = (of: UiState): Model => ({
+  const modelOf = (of: UiState): ScreenModel => ({
     ...loaded.current,
     view,
     state: of,
@@ -48,7 +52,7 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
     rows,
     now: at,
     clock: clock.now(),
-    play: playOf(travel),
+    play: playbackOf(travel),
     measured: () => reportAt?.(at) ?? null,
     recorded: recording?.state() ?? null,
     refreshing: of.refreshing,
@@ -68,11 +72,11 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
   });
   const drawn = draw(modelOf(state));
   // The frame that keys act on. In a burst of keys, each sees the result of the previous one, even if not yet drawn.
-  const frame = useRef({ state: kept, shown: drawn.shown, view, modelOf });
-  frame.current = { state: kept, shown: drawn.shown, view, modelOf };
+  const frame = useRef({ state: storedState, shown: drawn.shown, view, modelOf });
+  frame.current = { state: storedState, shown: drawn.shown, view, modelOf };
 
   const [made] = useState(() => {
-    const shown = (): Shown => {
+    const shown = (): ScreenLayout => {
       if (frame.current.state !== latest.current) {
         const { modelOf: model } = frame.current;
         frame.current = { ...frame.current, state: latest.current, shown: draw(model(latest.current)).shown };
@@ -84,13 +88,13 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
         action: actionStage(actions?.progress.get() ?? null),
       };
     };
-    const ground: Ground = {
+    const ground: FeatureContext = {
       ...props,
       lend: (during) => lend(suspendTerminal, during),
       state: () => latest.current,
       change(wanted) {
         const before = latest.current;
-        latest.current = hands.reduce((after, hand) => hand.adjust?.(before, after) ?? after, wanted);
+        latest.current = hands.reduce((after, effects) => effects.adjust?.(before, after) ?? after, wanted);
         pace.key(() => setState(latest.current));
       },
       view: () => frame.current.view,
@@ -99,18 +103,21 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
       redraw,
       loaded,
     };
-    const hands: readonly Hands[] = [layeredHand(ground), ...features.map(({ hands: make }) => make(ground))];
+    const hands: readonly FeatureEffects[] = [
+      layerLoaderEffects(ground),
+      ...features.map(({ hands: make }) => make(ground)),
+    ];
     return { ground, hands };
   });
   const { hands } = made;
   useEffect(() => {
-    const ends = hands.map((hand) => hand.begin?.());
+    const cleanups = hands.map((effects) => effects.begin?.());
     return () => {
-      for (const end of ends) end?.();
+      for (const cleanup of cleanups) cleanup?.();
     };
   }, [hands]);
   // biome-ignore lint/correctness/useHookAtTopLevel: there are always the same ones, in the same order
-  for (const hand of hands) hand.useFrame?.({ state: kept, shown: drawn.shown });
+  for (const effects of hands) effects.useFrame?.({ state: storedState, shown: drawn.shown });
   return { ...made, drawn };
 }
 
@@ -118,12 +125,12 @@ export function useScreen(props: ScreenProps): { ground: Ground; hands: readonly
  * Loads the code that draws layers in the background, after the first frame. Keys pressed before it is loaded wait for
  * it, except the quit keys.
  */
-function layeredHand({ loaded }: Ground): Hands {
+function layerLoaderEffects({ loaded }: FeatureContext): FeatureEffects {
   let loading: Promise<void> | null = null;
   const load = async (): Promise<void> => {
     try {
-      const { bodyOf } = await import('./layered.ts');
-      loaded.current = { ...loaded.current, layered: bodyOf };
+      const { drawLayers } = await import('./layered.ts');
+      loaded.current = { ...loaded.current, layered: drawLayers };
     } finally {
       loading = null;
     }

@@ -1,16 +1,16 @@
 import { useEffect, useReducer, useRef, useSyncExternalStore } from 'react';
-import type { Store, View } from '../../monitor/types.ts';
+import type { MonitorStore, StackView } from '../../monitor/types.ts';
 
 /** Returns the latest view or, while the screen is held, the view from when the hold began. */
-export function useView(store: Store, holding: boolean): View | null {
+export function useView(store: MonitorStore, holding: boolean): StackView | null {
   const latest = useSyncExternalStore(store.subscribe, store.get);
-  const held = useRef<View | null>(null);
-  held.current = holding ? (held.current ?? (latest && still(latest))) : null;
+  const held = useRef<StackView | null>(null);
+  held.current = holding ? (held.current ?? (latest && freezeView(latest))) : null;
   return held.current ?? latest;
 }
 
 /** Freezes a view. Only its history keeps growing; everything else is immutable. */
-const still = (view: View): View => ({ ...view, history: view.history.until(view.snapshot.at) });
+const freezeView = (view: StackView): StackView => ({ ...view, history: view.history.until(view.snapshot.at) });
 
 /** The time source and timers, injectable for tests. */
 export type Clock = { now(): number; after(ms: number, callback: () => void): () => void };
@@ -27,7 +27,7 @@ export const systemClock: Clock = {
  * Redraws on every full second once the store has been silent for over a second, so that ages and the clock keep
  * running. While the store updates every second this never fires, so there is one frame per second, not two.
  */
-export function useTick(clock: Clock, store: Store): void {
+export function useTick(clock: Clock, store: MonitorStore): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     let cancel = () => {};

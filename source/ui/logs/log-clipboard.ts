@@ -3,20 +3,20 @@ import { spawn } from 'node:child_process';
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** Maximum base64 length of one OSC 52 sequence. xterm and hterm allow 100 000 bytes; this leaves a margin for others. */
-const mostBase64 = 74_000;
+const maxBase64Length = 74_000;
 
 /** Returns as many whole lines as fit in the clipboard. If even the first line is too long, it is truncated. */
-export function clippingOf(lines: readonly string[]): {
+export function fitToClipboard(lines: readonly string[]): {
   readonly text: string;
   readonly lines: number;
   readonly cut: boolean;
 } {
-  const most = Math.floor(mostBase64 / 4) * 3;
+  const maxBytes = Math.floor(maxBase64Length / 4) * 3;
   const kept: string[] = [];
   let size = 0;
   for (const line of lines) {
     const bytes = Buffer.byteLength(line) + (kept.length === 0 ? 0 : 1);
-    if (size + bytes > most) break;
+    if (size + bytes > maxBytes) break;
     kept.push(line);
     size += bytes;
   }
@@ -25,7 +25,7 @@ export function clippingOf(lines: readonly string[]): {
     return { text: kept.join('\n'), lines: kept.length, cut: kept.length < lines.length };
   // Drop a multi-byte character that the truncation split.
   const text = Buffer.from(first)
-    .subarray(0, most)
+    .subarray(0, maxBytes)
     .toString()
     .replace(/\ufffd$/, '');
   return { text, lines: 1, cut: true };
@@ -33,14 +33,14 @@ export function clippingOf(lines: readonly string[]): {
 
 /** Builds the sequence that sets the user's terminal clipboard, even over SSH (OSC 52; see xterm's ctlseqs). */
 export const clipboardSequence = (text: string, env: Env): string =>
-  passedOn(`\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`, env);
+  wrapForMultiplexer(`\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`, env);
 
 /**
  * Wraps a sequence so that it reaches the outer terminal through a multiplexer. In tmux it is sent twice: tmux handles
  * the plain form (OSC 52 needs `set-clipboard on`) and forwards the wrapped form (with `allow-passthrough on`; always
  * before 3.3). GNU screen forwards wrapped chunks shorter than its limit of 768 bytes.
  */
-export function passedOn(plain: string, env: Env): string {
+export function wrapForMultiplexer(plain: string, env: Env): string {
   if (env.TMUX || env.TERM?.startsWith('tmux')) return `${plain}\x1bPtmux;\x1b${plain}\x1b\\`;
   if (!env.STY) return plain;
   const pieces = plain.match(/.{1,400}/gs) ?? [];

@@ -2,32 +2,32 @@ import { homedir, tmpdir } from 'node:os';
 import { bytes, count, plural } from '../../base/format.ts';
 import type { Intent } from '../../keys/types.ts';
 import { isSelected } from '../../logs/source-names.ts';
-import { parseMoment } from '../../logs/time-words.ts';
-import type { LineId, Logs } from '../../logs/types.ts';
-import type { View } from '../../monitor/types.ts';
-import { closeTop, type Shown, type UiState } from '../layers.ts';
-import { clock } from '../overview/timeline.ts';
+import { parseTimeInput } from '../../logs/time-words.ts';
+import type { LogLineId, LogPipeline } from '../../logs/types.ts';
+import type { StackView } from '../../monitor/types.ts';
+import { closeTop, type ScreenLayout, type UiState } from '../layers.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
 import { logsModel } from './log.ts';
-import { clippingOf, setClipboard } from './log-clipboard.ts';
-import { copyLines, pathOf, proposedPath, saveLines, savingFailed } from './log-save.ts';
-import type { LogShown } from './log-types.ts';
-import { atEvent, logSubject, selectedMoment } from './state-log-subject.ts';
+import { fitToClipboard, setClipboard } from './log-clipboard.ts';
+import { copyLines, describeSaveError, proposedPath, resolveTypedPath, saveLines } from './log-save.ts';
+import type { LogLayout } from './log-types.ts';
+import { logSubject, selectedMoment, selectNearestEvent } from './state-log-subject.ts';
 import {
-  askedForPath,
-  atLine,
-  hushed,
   logOf,
-  openedLog,
+  moveToLogLine,
+  openLogLayer,
+  openSavePrompt,
   reduceLog,
   sameLine,
-  told,
-  troubledPrompt,
   withLog,
+  withLogMessage,
+  withoutLogMessage,
+  withPromptError,
 } from './state-logs.ts';
 
-type Surroundings = {
-  readonly logs: Logs;
-  readonly view: () => View | null;
+type LogEffectsContext = {
+  readonly logs: LogPipeline;
+  readonly view: () => StackView | null;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
   /** Epoch ms. */
@@ -51,34 +51,34 @@ function currentFolder(): string {
 export type LogEffects = ReturnType<typeof logEffects>;
 
 /** Side effects of the log keys. The reducer handles their effect on the screen. */
-export function logEffects({ logs, view, state, change, now, write, env, folder = currentFolder }: Surroundings) {
-  const say = (text: string): void => change(told(state(), text));
+export function logEffects({ logs, view, state, change, now, write, env, folder = currentFolder }: LogEffectsContext) {
+  const showMessage = (text: string): void => change(withLogMessage(state(), text));
 
   /** Returns the marked lines that are still in the buffer, in log order. Null if no line is marked. */
-  const markedLines = (known: Logs): readonly LineId[] | null => {
+  const markedLines = (openLogs: LogPipeline): readonly LogLineId[] | null => {
     const marked = logOf(state())?.marked ?? [];
     if (marked.length === 0) return null;
     return marked
-      .map((id) => ({ id, position: known.buffer.positionOf(id) }))
-      .filter((line): line is { id: LineId; position: number } => line.position !== null)
+      .map((id) => ({ id, position: openLogs.buffer.positionOf(id) }))
+      .filter((line): line is { id: LogLineId; position: number } => line.position !== null)
       .sort((a, b) => a.position - b.position)
       .map(({ id }) => id);
   };
 
-  const nothingTo = (what: string): string =>
-    (logOf(state())?.marked.length ?? 0) > 0 ? 'the marked lines have fallen out' : `there is no line to ${what}`;
+  const noLinesMessage = (verb: string): string =>
+    (logOf(state())?.marked.length ?? 0) > 0 ? 'the marked lines have fallen out' : `there is no line to ${verb}`;
 
-  const copy = (known: Logs, shown: Shown): void => {
+  const copy = (openLogs: LogPipeline, shown: ScreenLayout): void => {
     const cursor = shown.log?.step(logOf(state())?.cursor ?? null, 0) ?? null;
-    const chosen = markedLines(known) ?? (cursor === null ? [] : [cursor]);
+    const chosen = markedLines(openLogs) ?? (cursor === null ? [] : [cursor]);
     if (chosen.length === 0) {
-      say(nothingTo('copy'));
+      showMessage(noLinesMessage('copy'));
       return;
     }
-    const texts = chosen.map(({ slot }) => known.buffer.text(slot));
-    const clipping = clippingOf(texts);
+    const texts = chosen.map(({ slot }) => openLogs.buffer.text(slot));
+    const clipping = fitToClipboard(texts);
     const size = bytes(Buffer.byteLength(clipping.text));
-    say(
+    showMessage(
       clipping.cut
         ? `copied only ${size}, ${count(clipping.lines)} of ${plural(chosen.length, 'line')}: a terminal takes no more`
         : `copied ${chosen.length === 1 ? 'the line' : `${count(chosen.length)} lines`}, ${size}, to the terminal's clipboard`,
@@ -86,56 +86,56 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     void setClipboard(clipping.text, env, write);
   };
 
-  const save = (known: Logs, shown: Shown, typed: string): void => {
-    const path = pathOf(typed, folder(), env.HOME ?? homedir());
-    const slots = markedLines(known)?.map(({ slot }) => slot) ?? shown.log?.slots() ?? [];
+  const save = (openLogs: LogPipeline, shown: ScreenLayout, typed: string): void => {
+    const path = resolveTypedPath(typed, folder(), env.HOME ?? homedir());
+    const slots = markedLines(openLogs)?.map(({ slot }) => slot) ?? shown.log?.slots() ?? [];
     if (slots.length === 0) {
-      change(told(closeTop(state()), nothingTo('save')));
+      change(withLogMessage(closeTop(state()), noLinesMessage('save')));
       return;
     }
-    change(told(closeTop(state()), `saving to ${path} …`));
-    const sources = known.following.sources.map(({ source }) => source);
-    saveLines(path, copyLines(slots, known.buffer, path), sources)
+    change(withLogMessage(closeTop(state()), `saving to ${path} …`));
+    const sources = openLogs.following.sources.map(({ source }) => source);
+    saveLines(path, copyLines(slots, openLogs.buffer, path), sources)
       .then((saved) => `saved ${count(slots.length)} line${slots.length === 1 ? '' : 's'} to ${saved}`)
-      .catch((error: unknown) => savingFailed(error, path))
-      .then(say);
+      .catch((error: unknown) => describeSaveError(error, path))
+      .then(showMessage);
   };
 
-  const goTo = (shown: Shown, typed: string): void => {
+  const goTo = (shown: ScreenLayout, typed: string): void => {
     const top = state().layers.at(-1);
-    const moment = parseMoment(typed, now());
+    const moment = parseTimeInput(typed, now());
     if (top?.kind !== 'log-time') return;
     if (moment === null || shown.log === null) {
-      change(troubledPrompt(state(), top, 'a time is 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
+      change(withPromptError(state(), top, 'a time is 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
       return;
     }
-    change(arrived(closeTop(state()), moment.ms, shown.log));
+    change(scrollToTime(closeTop(state()), moment.ms, shown.log));
   };
 
   /** Scrolls the log to a time, or as close to it as the buffered lines allow. */
-  const arrived = (before: UiState, ms: number, shown: LogShown): UiState => {
+  const scrollToTime = (before: UiState, ms: number, shown: LogLayout): UiState => {
     const line = shown.at(ms);
-    if (line === null) return told(before, `nothing is kept from ${clock(ms)} on`);
-    return withLog({ ...atLine(before, line, shown), logGoal: null }, { said: beginsLater(shown, ms) });
+    if (line === null) return withLogMessage(before, `nothing is kept from ${formatTimeOfDay(ms)} on`);
+    return withLog({ ...moveToLogLine(before, line, shown), logGoal: null }, { said: startsLaterMessage(shown, ms) });
   };
 
   /** Returns a message if the buffer starts after the requested time, otherwise null. */
-  const beginsLater = (shown: LogShown, ms: number): string | null => {
+  const startsLaterMessage = (shown: LogLayout, ms: number): string | null => {
     const first = shown.first();
     const oldest = first === null ? null : shown.ms(first);
-    return oldest !== null && oldest > ms ? `what is kept begins at ${clock(oldest)}` : null;
+    return oldest !== null && oldest > ms ? `what is kept begins at ${formatTimeOfDay(oldest)}` : null;
   };
 
-  const jump = (shown: Shown): void => {
+  const jump = (shown: ScreenLayout): void => {
     const log = state().layers.at(-1);
     if (log?.kind !== 'log') {
-      change(openedLog(state(), null, selectedMoment(state(), shown, view())));
+      change(openLogLayer(state(), null, selectedMoment(state(), shown, view())));
       return;
     }
     const line = shown.log?.step(log.cursor, 0) ?? null;
     const ms = (line === null ? null : shown.log?.ms(line)) ?? now();
-    const next = atEvent(state(), view()?.events ?? [], ms);
-    if (next === null) say('there is no event on the timeline yet');
+    const next = selectNearestEvent(state(), view()?.events ?? [], ms);
+    if (next === null) showMessage('there is no event on the timeline yet');
     else change(next);
   };
 
@@ -143,7 +143,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     model: logsModel(logs),
 
     /** Handles a key that has side effects. Returns false to leave the key to the reducer. */
-    perform(intent: Intent, shown: Shown): boolean {
+    perform(intent: Intent, shown: ScreenLayout): boolean {
       const top = state().layers.at(-1);
       switch (intent.ui) {
         case 'logs': {
@@ -151,7 +151,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
             change(closeTop(state()));
           } else {
             const { services, at } = logSubject(state(), shown, view());
-            change(openedLog(state(), services, at));
+            change(openLogLayer(state(), services, at));
           }
           return true;
         }
@@ -161,17 +161,17 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
         case 'log-hit': {
           const search = logs.finder.state;
           if (search === null || search.caughtUp) return false;
-          const next = reduceLog(hushed(state()), intent, shown);
-          const said = logOf(next)?.said ?? null;
-          change(said === null ? next : told(next, `${said} yet`));
+          const next = reduceLog(withoutLogMessage(state()), intent, shown);
+          const message = logOf(next)?.said ?? null;
+          change(message === null ? next : withLogMessage(next, `${message} yet`));
           return true;
         }
         case 'log-levels':
           logs.findLevels();
           return false;
         case 'log-marker':
-          logs.mark(`marker ${clock(now(), true)}`);
-          say('marker set after the newest line');
+          logs.mark(`marker ${formatTimeOfDay(now(), true)}`);
+          showMessage('marker set after the newest line');
           return true;
         case 'log-clear':
           logs.buffer.clear();
@@ -181,7 +181,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
           copy(logs, shown);
           return true;
         case 'log-save':
-          change(askedForPath(state(), proposedPath(now(), folder(), tmpdir())));
+          change(openSavePrompt(state(), proposedPath(now(), folder(), tmpdir())));
           return true;
         case 'accept':
           if (top?.kind === 'log-save') save(logs, shown, top.typed);
@@ -198,21 +198,23 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
      * in sync with the typed text. Returns the state to store.
      */
     follow(before: UiState, after: UiState): UiState {
-      const [was, is] = [logOf(before), logOf(after)];
-      if (was === is) return after;
-      if (is === null) {
+      const [previousLog, currentLog] = [logOf(before), logOf(after)];
+      if (previousLog === currentLog) return after;
+      if (currentLog === null) {
         logs.following.choose([]);
         logs.finder.search(null);
         return { ...after, logGoal: null };
       }
-      if (was === null || String(was.services) !== String(is.services)) logs.following.choose(is.services);
-      if ((was?.filter ?? '') !== is.filter) logs.finder.search(is.filter === '' ? null : is.filter);
-      const stopped = is.cursor !== null && (was === null || was.cursor === null);
+      if (previousLog === null || String(previousLog.services) !== String(currentLog.services))
+        logs.following.choose(currentLog.services);
+      if ((previousLog?.filter ?? '') !== currentLog.filter)
+        logs.finder.search(currentLog.filter === '' ? null : currentLog.filter);
+      const stopped = currentLog.cursor !== null && (previousLog === null || previousLog.cursor === null);
       return stopped ? withLog(after, { pausedAt: logs.buffer.counts.added }) : after;
     },
 
     /** Scrolls the log to the time in `logGoal` once its lines have loaded. Call it for as long as `logGoal` is set. */
-    reach(shown: Shown): void {
+    reach(shown: ScreenLayout): void {
       const [goal, log] = [state().logGoal, logOf(state())];
       if (goal === null || log === null || shown.log === null) return;
       const line = shown.log.at(goal);
@@ -229,9 +231,9 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
       const moved = log.cursor === null || !sameLine(log.cursor, line);
       if (!moved && !done) return;
       // The lines read so far do not count as new.
-      const next = withLog(moved ? atLine(state(), line, shown.log) : state(), {
+      const next = withLog(moved ? moveToLogLine(state(), line, shown.log) : state(), {
         pausedAt: logs.buffer.counts.added,
-        said: done ? beginsLater(shown.log, goal) : null,
+        said: done ? startsLaterMessage(shown.log, goal) : null,
       });
       change(done ? { ...next, logGoal: null } : next);
     },

@@ -1,18 +1,18 @@
-import { harmless } from '../../logs/harmless.ts';
+import { sanitizeForTerminal } from '../../logs/harmless.ts';
 import { sourceName } from '../../logs/source-names.ts';
-import type { Level, LogBuffer, Source } from '../../logs/types.ts';
-import { columnsIn, within } from '../../text/cells.ts';
+import type { LogBuffer, LogLevel, LogSource } from '../../logs/types.ts';
+import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
 import { hueOf } from '../../text/service-hues.ts';
-import { paintLine, type Span, type Spans, span } from '../../text/spans.ts';
-import { clean, cut, fill, widthOf } from '../../text/text.ts';
+import { paintLine, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { padToWidth, sanitizeText, truncateEnd, widthOf } from '../../text/text.ts';
 import type { Style, Theme } from '../../text/theme.ts';
-import type { Painter } from './log-painter.ts';
-import type { Stamps } from './log-stamp.ts';
+import type { LogPainter } from './log-painter.ts';
+import type { TimestampFormatter } from './log-stamp.ts';
 
 /** The columns before a line's text: mark, time, service and level, including the spaces between them. */
 export type Gutter = {
   readonly columns: number;
-  readonly stamps: Stamps;
+  readonly stamps: TimestampFormatter;
   /** Width of the service column; 0 if it is hidden. */
   readonly service: number;
   readonly nameOf: (source: number) => string;
@@ -21,31 +21,31 @@ export type Gutter = {
 };
 
 /** Truncates a long replica name but keeps its trailing number, the only part that distinguishes it. */
-function gutterName(source: Source, columns: number): string {
-  const name = clean(sourceName(source));
+function gutterName(source: LogSource, columns: number): string {
+  const name = sanitizeText(sourceName(source));
   const number = source.replica === undefined ? undefined : /[-_.]\d+$/.exec(name)?.[0];
-  return number === undefined ? name : cut(name.slice(0, -number.length), columns - number.length) + number;
+  return number === undefined ? name : truncateEnd(name.slice(0, -number.length), columns - number.length) + number;
 }
 
 /** Builds the gutter for these sources. The service column fits their names, up to a limit. */
-export function gutterFor(sources: readonly Source[], stamps: Stamps, columns: number): Gutter {
-  const most = columns >= 100 ? 16 : columns >= 76 ? 11 : 9;
-  const names = new Map(sources.map((source) => [source.index, gutterName(source, most)]));
-  const alone = new Set(names.values()).size <= 1;
+export function gutterFor(sources: readonly LogSource[], stamps: TimestampFormatter, columns: number): Gutter {
+  const maxColumns = columns >= 100 ? 16 : columns >= 76 ? 11 : 9;
+  const names = new Map(sources.map((source) => [source.index, gutterName(source, maxColumns)]));
+  const isSingleService = new Set(names.values()).size <= 1;
   const widest = Math.max(0, ...[...names.values()].map(widthOf));
-  const service = alone && columns < 100 ? 0 : Math.min(most, widest);
+  const service = isSingleService && columns < 100 ? 0 : Math.min(maxColumns, widest);
   const blanks = (stamps.columns > 0 ? 1 : 0) + (service > 0 ? 1 : 0);
   return {
     columns: 1 + stamps.columns + service + blanks + 2,
     stamps,
     service,
     nameOf: (source) => names.get(source) ?? '?',
-    hueOf: alone ? () => 'plain' : hueOf,
+    hueOf: isSingleService ? () => 'plain' : hueOf,
   };
 }
 
 /** Levels are shown as letters so that colour is never the only cue. Levels below warning have no letter. */
-const levelLetters: Readonly<Partial<Record<Level, Span>>> = {
+const levelLetters: Readonly<Partial<Record<LogLevel, TextSpan>>> = {
   warning: span('W', 'warning'),
   error: span('E', 'bad'),
   fatal: span('F', 'bad'),
@@ -83,13 +83,13 @@ export function lineRows(
 export type LineParts = {
   readonly buffer: LogBuffer;
   readonly gutter: Gutter;
-  readonly painter: Painter;
+  readonly painter: LogPainter;
   readonly theme: Theme;
   /** Width of the whole row. */
   readonly columns: number;
 };
 
-const markSpan = ({ marked, hit }: LineFlags): Span =>
+const markSpan = ({ marked, hit }: LineFlags): TextSpan =>
   marked ? span('*', 'strong') : hit ? span('›', 'strong') : span(' ');
 
 function gutterSpans(slot: number, flags: LineFlags, buffer: LogBuffer, gutter: Gutter): Spans {
@@ -101,7 +101,7 @@ function gutterSpans(slot: number, flags: LineFlags, buffer: LogBuffer, gutter: 
     markSpan(flags),
     ...(stamps.columns > 0 ? [span(`${stamps.of(slot)} `, 'faint')] : []),
     // In a multi-line entry, only the first line gets the service's colour.
-    ...(service > 0 ? [span(fill(name, service), continues ? 'faint' : gutter.hueOf(name)), span(' ')] : []),
+    ...(service > 0 ? [span(padToWidth(name, service), continues ? 'faint' : gutter.hueOf(name)), span(' ')] : []),
     letter ?? span(' '),
     span(' '),
   ];
@@ -114,14 +114,14 @@ function noteRow(slot: number, flags: LineFlags, { buffer, gutter, theme, column
   const source = buffer.source(slot);
   const name = source >= 0 && service > 0 ? nameOf(source) : '';
   const before = name === '' ? 0 : service + 1;
-  const said = harmless(buffer.bytes(slot).toString('utf8', 0, 400));
-  const room = columns - 1 - stamp.length - before - 4;
-  const text = said.slice(0, within(said, 0, room).to);
-  const rule = '─'.repeat(Math.max(0, room - columnsIn(text)));
+  const noteText = sanitizeForTerminal(buffer.bytes(slot).toString('utf8', 0, 400));
+  const width = columns - 1 - stamp.length - before - 4;
+  const text = noteText.slice(0, fitToColumns(noteText, 0, width).to);
+  const rule = '─'.repeat(Math.max(0, width - displayWidthOf(text)));
   const spans: Spans = [
     markSpan(flags),
     span(stamp, 'faint'),
-    ...(name === '' ? [] : [span(fill(name, service), gutter.hueOf(name)), span(' ')]),
+    ...(name === '' ? [] : [span(padToWidth(name, service), gutter.hueOf(name)), span(' ')]),
     span('── ', 'faint'),
     span(text, 'strong'),
     span(` ${rule}`, 'faint'),

@@ -1,32 +1,32 @@
 import type { LogBuffer } from '../../logs/types.ts';
 import type { LogLayer } from './log-types.ts';
-import type { LogWindow, Walk } from './log-window.ts';
+import type { LogWindow, PositionIterator } from './log-window.ts';
 
 /** The visible buffer slots, oldest first, and how many rows of the first line are scrolled off the top. */
-export type Page = { readonly slots: readonly number[]; readonly above: number; readonly cursor: number | null };
+export type LogPage = { readonly slots: readonly number[]; readonly above: number; readonly cursor: number | null };
 
-const empty: Page = { slots: [], above: 0, cursor: null };
+const empty: LogPage = { slots: [], above: 0, cursor: null };
 
 /**
  * Returns the lines that fit in `rows`. In follow mode the newest line is at the bottom. Otherwise the page starts at
  * the previous top line and scrolls just enough to show the cursor, or centres the cursor if it is far away. Heights
  * are computed only for the lines on the page and up to one page beyond it.
  */
-export function pageOf(
+export function logPageOf(
   layer: Pick<LogLayer, 'cursor' | 'top'>,
   buffer: LogBuffer,
   window: LogWindow,
   rows: number,
   heightOf: (slot: number) => number,
-): Page {
+): LogPage {
   const slotsOf = (positions: readonly number[]) => positions.map((position) => buffer.slotAt(position));
 
   /** Collects lines backwards from a position until `room` rows are filled. */
-  const back = (from: number, room: number): { readonly positions: number[]; readonly used: number } => {
+  const collectBackwards = (from: number, maxRows: number): { readonly positions: number[]; readonly used: number } => {
     const positions: number[] = [];
     const next = window.walk(from, -1);
     let used = 0;
-    while (used < room) {
+    while (used < maxRows) {
       const position = next();
       if (position < 0) break;
       positions.push(position);
@@ -36,7 +36,7 @@ export function pageOf(
   };
 
   if (layer.cursor === null) {
-    const { positions, used } = back(buffer.size, rows);
+    const { positions, used } = collectBackwards(buffer.size, rows);
     return positions.length === 0
       ? empty
       : { slots: slotsOf(positions), above: Math.max(0, used - rows), cursor: null };
@@ -47,8 +47,8 @@ export function pageOf(
   const cursorSlot = buffer.slotAt(cursor);
 
   /** Continues a forward walk until the page is full. Any remaining rows are filled with earlier lines. */
-  const filled = (first: number, positions: number[], next: Walk, met: number): Page => {
-    let used = met;
+  const filled = (first: number, positions: number[], next: PositionIterator, visited: number): LogPage => {
+    let used = visited;
     while (used < rows) {
       const position = next();
       if (position < 0) break;
@@ -56,18 +56,18 @@ export function pageOf(
       used += heightOf(buffer.slotAt(position));
     }
     if (used >= rows) return { slots: slotsOf(positions), above: 0, cursor: cursorSlot };
-    const before = back(first, rows - used);
+    const before = collectBackwards(first, rows - used);
     return {
       slots: slotsOf([...before.positions, ...positions]),
       above: Math.max(0, before.used + used - rows),
       cursor: cursorSlot,
     };
   };
-  const from = (first: number): Page => filled(first, [], window.walk(first - 1, 1), 0);
-  const centered = (): Page => {
-    const room = Math.max(0, Math.min(Math.floor(rows / 2), rows - heightOf(cursorSlot)));
-    const before = back(cursor, room);
-    return from(before.positions[before.used > room ? 1 : 0] ?? cursor);
+  const from = (first: number): LogPage => filled(first, [], window.walk(first - 1, 1), 0);
+  const centered = (): LogPage => {
+    const maxRows = Math.max(0, Math.min(Math.floor(rows / 2), rows - heightOf(cursorSlot)));
+    const before = collectBackwards(cursor, maxRows);
+    return from(before.positions[before.used > maxRows ? 1 : 0] ?? cursor);
   };
 
   if (layer.top === null) return centered();
@@ -75,17 +75,17 @@ export function pageOf(
   const forward = cursor >= top;
   const next = window.walk(forward ? top - 1 : cursor - 1, 1);
   const goal = forward ? cursor : top;
-  const met: number[] = [];
+  const visited: number[] = [];
   let used = 0;
   while (used < 2 * rows) {
     const position = next();
     if (position < 0) break;
-    met.push(position);
+    visited.push(position);
     used += heightOf(buffer.slotAt(position));
     if (position < goal) continue;
     if (!forward) return from(cursor);
-    if (used <= rows) return filled(top, met, next, used);
-    const above = back(cursor + 1, rows);
+    if (used <= rows) return filled(top, visited, next, used);
+    const above = collectBackwards(cursor + 1, rows);
     return { slots: slotsOf(above.positions), above: Math.max(0, above.used - rows), cursor: cursorSlot };
   }
   return centered();

@@ -1,11 +1,11 @@
-import type { Finder, LogBuffer } from '../../logs/types.ts';
+import type { LogBuffer, LogFinder } from '../../logs/types.ts';
 import type { Style, Theme } from '../../text/theme.ts';
-import { paintRow, type Row, type ShownText, shiftedRow, wrappedRows } from './log-rows.ts';
-import { shownText } from './log-text.ts';
-import type { LogLook } from './log-types.ts';
+import { type LogDisplayText, type LogTextRow, paintRow, shiftedRow, wrappedRows } from './log-rows.ts';
+import { logDisplayTextOf } from './log-text.ts';
+import type { LogDisplayOptions } from './log-types.ts';
 
 export type PainterOptions = {
-  readonly look: LogLook;
+  readonly look: LogDisplayOptions;
   readonly theme: Theme;
   /** Columns available for text. `rows` is the maximum number of rows per log line. */
   readonly columns: number;
@@ -14,7 +14,7 @@ export type PainterOptions = {
 };
 
 /** Renders the text of log lines as styled rows. Unchanged lines are cached between frames. */
-export type Painter = {
+export type LogPainter = {
   height(slot: number): number;
   /** `base` is the style for text that has no style of its own. */
   rows(slot: number, base: Style): readonly string[];
@@ -24,19 +24,19 @@ export type Painter = {
   hidden(slot: number): 'left' | 'right' | 'raw' | null;
 };
 
-type Kept = {
+type CachedLine = {
   readonly seq: number;
-  readonly shown: ShownText;
-  readonly rows: readonly Row[];
+  readonly shown: LogDisplayText;
+  readonly rows: readonly LogTextRow[];
   painted: { readonly base: Style; readonly rows: readonly string[] } | null;
 };
 /** Cache size, a few pages' worth. Lines that scroll past under heavy logging are not needed again. */
-const mostKept = 400;
+const maxCachedLines = 400;
 
-type Cache = { readonly theme: Theme; readonly signature: string; readonly lines: Map<number, Kept> };
+type Cache = { readonly theme: Theme; readonly signature: string; readonly lines: Map<number, CachedLine> };
 const caches = new WeakMap<LogBuffer, Cache>();
 
-export function painterFor(buffer: LogBuffer, finder: Finder, options: PainterOptions): Painter {
+export function painterFor(buffer: LogBuffer, finder: LogFinder, options: PainterOptions): LogPainter {
   const { look, theme, columns, rows: most, shift } = options;
   const pattern = finder.state?.trouble === null ? finder.state.pattern : null;
   const signature = JSON.stringify([look.wrap, look.raw, look.ansi, columns, most, shift, pattern]);
@@ -47,22 +47,22 @@ export function painterFor(buffer: LogBuffer, finder: Finder, options: PainterOp
   }
   const { lines } = cache;
 
-  const lineOf = (slot: number): Kept => {
+  const lineOf = (slot: number): CachedLine => {
     const { seq } = buffer.idOf(slot);
-    const kept = lines.get(slot);
-    if (kept?.seq === seq) return kept;
-    const shown = shownText(buffer, slot, look, look.wrap ? columns * most : columns + shift);
+    const cached = lines.get(slot);
+    if (cached?.seq === seq) return cached;
+    const shown = logDisplayTextOf(buffer, slot, look, look.wrap ? columns * most : columns + shift);
     const rows = look.wrap ? wrappedRows(shown, columns, most) : [shiftedRow(shown, columns, shift)];
-    const made: Kept = { seq, shown, rows, painted: null };
+    const made: CachedLine = { seq, shown, rows, painted: null };
     lines.delete(slot);
     lines.set(slot, made);
     for (const oldest of lines.keys()) {
-      if (lines.size <= mostKept) break;
+      if (lines.size <= maxCachedLines) break;
       lines.delete(oldest);
     }
     return made;
   };
-  const marksOf = ({ text }: ShownText) => (pattern === null ? [] : finder.marks(text));
+  const marksOf = ({ text }: LogDisplayText) => (pattern === null ? [] : finder.marks(text));
 
   return {
     height: (slot) => lineOf(slot).rows.length,

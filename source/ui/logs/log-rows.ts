@@ -1,20 +1,24 @@
 import { count } from '../../base/format.ts';
-import { columnsIn, within } from '../../text/cells.ts';
+import { displayWidthOf, fitToColumns } from '../../text/cells.ts';
 import type { Style, Theme } from '../../text/theme.ts';
 
 /** A styled range of text. `codes` holds the SGR parameters from the log line's own escape sequences. */
-export type Run = { readonly from: number; readonly to: number; readonly style: Style | { readonly codes: string } };
+export type StyledRun = {
+  readonly from: number;
+  readonly to: number;
+  readonly style: Style | { readonly codes: string };
+};
 
 /** The displayable part of a line, with a measurable width. Runs are in order; text outside them is unstyled. */
-export type ShownText = {
+export type LogDisplayText = {
   readonly text: string;
-  readonly runs: readonly Run[];
+  readonly runs: readonly StyledRun[];
   /** Number of bytes of the line that are not included in `text`. */
   readonly beyond: number;
 };
 
 /** One screen row of a log line: a range of its text, with a prefix (`lead`) and a suffix (`hint`). */
-export type Row = {
+export type LogTextRow = {
   readonly from: number;
   readonly to: number;
   readonly lead: string;
@@ -26,7 +30,7 @@ export type Row = {
 /** Continuation rows are indented so that they are not mistaken for new lines. */
 const indent = '  ';
 /** The size of the hidden text is shown only from this many bytes up. */
-const worthTelling = 4096;
+const minBytesForSizeHint = 4096;
 
 /** Formats how much of a line is hidden: `… 960 KB more`. */
 const moreText = (bytes: number): string =>
@@ -37,41 +41,41 @@ const moreText = (bytes: number): string =>
       : `… ${(bytes / 1024 / 1024).toFixed(1)} MB more`;
 
 /** Lays out a line as one row, scrolled right by `shift` columns. ‹ and › indicate hidden text on that side. */
-export function shiftedRow(shown: ShownText, columns: number, shift: number): Row {
+export function shiftedRow(shown: LogDisplayText, columns: number, shift: number): LogTextRow {
   const { text, beyond } = shown;
   const lead = shift > 0 ? '‹' : '';
-  const skipped = shift > 0 ? within(text, 0, shift + 1) : { to: 0, used: 0 };
+  const skipped = shift > 0 ? fitToColumns(text, 0, shift + 1) : { to: 0, used: 0 };
   const from = skipped.to;
   // A wide character that would be cut in half is replaced by a blank.
   const gap = shift > 0 && from < text.length ? ' '.repeat(shift + 1 - skipped.used) : '';
-  const room = columns - lead.length - gap.length;
-  const whole = within(text, from, room);
+  const width = columns - lead.length - gap.length;
+  const whole = fitToColumns(text, from, width);
   if (whole.to >= text.length && beyond === 0)
-    return { from, to: whole.to, lead: lead + gap, hint: '', blank: room - whole.used };
+    return { from, to: whole.to, lead: lead + gap, hint: '', blank: width - whole.used };
   const hidden = text.length - whole.to + beyond;
-  const ends = whole.to >= text.length && whole.used + columnsIn(moreText(hidden)) < room;
-  const told = (hidden >= worthTelling || ends) && columns >= 40;
-  const hint = told ? ` ${moreText(hidden)}` : '›';
-  const part = within(text, from, room - hint.length);
+  const ends = whole.to >= text.length && whole.used + displayWidthOf(moreText(hidden)) < width;
+  const showsSize = (hidden >= minBytesForSizeHint || ends) && columns >= 40;
+  const hint = showsSize ? ` ${moreText(hidden)}` : '›';
+  const part = fitToColumns(text, from, width - hint.length);
   // Reserve space at the end of the row for the hint about the hidden text.
-  const blank = room - part.used - hint.length;
+  const blank = width - part.used - hint.length;
   return { from, to: part.to, lead: lead + gap, hint, blank };
 }
 
 /** Wraps a line into at most `most` rows, breaking between words where possible. */
-export function wrappedRows(shown: ShownText, columns: number, most: number): readonly Row[] {
+export function wrappedRows(shown: LogDisplayText, columns: number, maxRows: number): readonly LogTextRow[] {
   const { text, beyond } = shown;
-  const rows: Row[] = [];
+  const rows: LogTextRow[] = [];
   let from = 0;
   do {
     const lead = rows.length === 0 ? '' : indent;
-    const room = columns - lead.length;
-    const whole = within(text, from, room);
+    const width = columns - lead.length;
+    const whole = fitToColumns(text, from, width);
     const isEnd = whole.to >= text.length;
-    if ((isEnd && beyond === 0) || (!isEnd && rows.length + 1 < most && whole.to > from)) {
+    if ((isEnd && beyond === 0) || (!isEnd && rows.length + 1 < maxRows && whole.to > from)) {
       const to = isEnd ? whole.to : breakAt(text, from, whole.to);
-      const used = to === whole.to ? whole.used : columnsIn(text.slice(from, to));
-      rows.push({ from, to, lead, hint: '', blank: room - used });
+      const used = to === whole.to ? whole.used : displayWidthOf(text.slice(from, to));
+      rows.push({ from, to, lead, hint: '', blank: width - used });
       if (isEnd) return rows;
       from = to;
       // Skip the spaces at the break, which would look like extra indentation.
@@ -79,10 +83,10 @@ export function wrappedRows(shown: ShownText, columns: number, most: number): re
       continue;
     }
     const hint = ` ${moreText(text.length - whole.to + beyond)}`;
-    const part = within(text, from, room - hint.length);
-    rows.push({ from, to: part.to, lead, hint, blank: room - part.used - hint.length });
+    const part = fitToColumns(text, from, width - hint.length);
+    rows.push({ from, to: part.to, lead, hint, blank: width - part.used - hint.length });
     return rows;
-  } while (rows.length < most);
+  } while (rows.length < maxRows);
   return rows;
 }
 
@@ -103,7 +107,11 @@ export type RowPaint = {
 };
 
 /** Renders a row at exactly the width it was laid out for. */
-export function paintRow({ text, runs }: ShownText, row: Row, { theme, base, marks, picked }: RowPaint): string {
+export function paintRow(
+  { text, runs }: LogDisplayText,
+  row: LogTextRow,
+  { theme, base, marks, picked }: RowPaint,
+): string {
   const { paint } = theme;
   const faint = picked ? paint.picked : paint.faint;
   const rest = picked ? paint.picked : (blank: string) => blank;

@@ -1,23 +1,23 @@
 import { accessSync, constants } from 'node:fs';
 import { type FileHandle, lstat, open } from 'node:fs/promises';
 import { dirname, extname, isAbsolute, join } from 'node:path';
-import { isoMoment, jsonLine } from '../../logs/json-line.ts';
+import { formatIsoTimestamp, toJsonLogLine } from '../../logs/json-line.ts';
 import { sourceName } from '../../logs/source-names.ts';
-import type { Level, LineKind, LogBuffer, Moment, Source } from '../../logs/types.ts';
+import type { LineKind, LogBuffer, LogLevel, LogSource, LogTimestamp } from '../../logs/types.ts';
 
 /** The longest that saving may block the event loop, and so delay key presses. */
 const sliceMs = 4;
 const chunkBytes = 256 * 1024;
 /** Maximum number of alternative file names to try. */
-const mostNames = 100;
+const maxNameAttempts = 100;
 
 /** A copy of lines from the buffer, which under heavy logging could evict them while they are being saved. */
 export type LinesCopy = { readonly lines: readonly LineCopy[]; readonly text: Buffer };
 type LineCopy = {
-  readonly at: Moment;
+  readonly at: LogTimestamp;
   readonly kind: LineKind;
   /** Set only when saving as JSON. */
-  readonly level: Level | null;
+  readonly level: LogLevel | null;
   readonly cut: number;
   readonly source: number;
   /** Start offset of the line in the copy's `text`. */
@@ -44,7 +44,7 @@ function isWritable(folder: string): boolean {
 }
 
 /** Resolves a typed path to an absolute one, expanding `~` to the home directory. */
-export function pathOf(typed: string, folder: string, home: string): string {
+export function resolveTypedPath(typed: string, folder: string, home: string): string {
   const text = typed.trim();
   if (text === '~' || text.startsWith('~/')) return join(home, text.slice(1));
   return isAbsolute(text) ? text : join(folder, text);
@@ -81,7 +81,11 @@ const isJson = (path: string): boolean => /\.(json|jsonl|ndjson)$/.test(path);
  * JSON object per line. An existing file is never overwritten; a number is added to the name instead. Resolves with the
  * path used. Throws file system errors.
  */
-export async function saveLines(path: string, { lines, text }: LinesCopy, sources: readonly Source[]): Promise<string> {
+export async function saveLines(
+  path: string,
+  { lines, text }: LinesCopy,
+  sources: readonly LogSource[],
+): Promise<string> {
   const { file, path: opened } = await create(path);
   const write = isJson(path) ? jsonOf : plainOf;
   const byIndex = new Map(sources.map((source) => [source.index, source]));
@@ -106,14 +110,14 @@ export async function saveLines(path: string, { lines, text }: LinesCopy, source
 }
 
 async function create(path: string): Promise<{ file: FileHandle; path: string }> {
-  const ending = extname(path);
-  const name = path.slice(0, path.length - ending.length);
+  const extension = extname(path);
+  const name = path.slice(0, path.length - extension.length);
   for (let number = 0; ; number += 1) {
-    const numbered = number === 0 ? path : `${name}-${number}${ending}`;
+    const numbered = number === 0 ? path : `${name}-${number}${extension}`;
     try {
       return { file: await open(numbered, 'wx', 0o600), path: numbered };
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || number >= mostNames) throw error;
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || number >= maxNameAttempts) throw error;
       if (number === 0 && (await lstat(path)).isDirectory()) throw Object.assign(new Error(), { code: 'EISDIR' });
     }
   }
@@ -122,17 +126,17 @@ async function create(path: string): Promise<{ file: FileHandle; path: string }>
 const newline = Buffer.from('\n');
 
 /** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`, with its original text. */
-function plainOf({ at, cut }: LineCopy, text: Buffer, source: Source | null): Buffer {
-  const before = `${isoMoment(at)} ${source === null ? '-' : sourceName(source)} | `;
+function plainOf({ at, cut }: LineCopy, text: Buffer, source: LogSource | null): Buffer {
+  const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : sourceName(source)} | `;
   const after = cut > 0 ? Buffer.from(` … ${cut} bytes left out\n`) : newline;
   return Buffer.concat([Buffer.from(before), text, after]);
 }
 
-const jsonOf = (line: LineCopy, text: Buffer, source: Source | null): Buffer =>
-  Buffer.from(`${JSON.stringify(jsonLine({ ...line, text: text.toString() }, source))}\n`);
+const jsonOf = (line: LineCopy, text: Buffer, source: LogSource | null): Buffer =>
+  Buffer.from(`${JSON.stringify(toJsonLogLine({ ...line, text: text.toString() }, source))}\n`);
 
 /** Returns the error message for a failed save. */
-export function savingFailed(error: unknown, path: string): string {
+export function describeSaveError(error: unknown, path: string): string {
   const code = (error as NodeJS.ErrnoException | null)?.code ?? '';
   const why = reasons[code] ?? (error instanceof Error ? error.message : String(error));
   return code === 'ENOENT' ? `not saved: there is no folder ${dirname(path)}` : `not saved to ${path}: ${why}`;

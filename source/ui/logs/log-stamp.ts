@@ -1,21 +1,21 @@
 import { duration } from '../../base/format.ts';
 import type { LogBuffer } from '../../logs/types.ts';
-import { clock } from '../overview/timeline.ts';
-import type { StampStyle } from './log-types.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
+import type { TimestampStyle } from './log-types.ts';
 
 /** Formats the timestamp before each line and gives its width in columns. */
-export type Stamps = { readonly columns: number; readonly of: (slot: number) => string };
+export type TimestampFormatter = { readonly columns: number; readonly of: (slot: number) => string };
 
 /**
  * Returns a local time formatter for a style, in a shorter form on narrow terminals. Relative timestamps count from
  * `from` (epoch ms): the current time in follow mode, or the cursor's line when paused, so that intervals can be read
  * off.
  */
-export function stampsFor(
-  style: StampStyle,
+export function timestampFormatterFor(
+  style: TimestampStyle,
   buffer: LogBuffer,
   options: { readonly narrow: boolean; readonly from: number; readonly exact: boolean },
-): Stamps {
+): TimestampFormatter {
   const { narrow, from, exact } = options;
   switch (style) {
     case 'none':
@@ -50,22 +50,22 @@ function fullStamp(buffer: LogBuffer, slot: number): string {
 type Second = { readonly at: number; readonly time: string; readonly day: string };
 
 /** Cache of formatted seconds. A page usually spans a few seconds, and local time conversion is expensive. */
-const seconds: Second[] = [];
+const secondsCache: Second[] = [];
 
 function secondsOf(ms: number): Second {
   const at = Math.floor(ms / 1000);
   const index = at & 63;
-  const told = seconds[index];
-  if (told?.at === at) return told;
+  const cached = secondsCache[index];
+  if (cached?.at === at) return cached;
   const date = new Date(ms);
   const two = (value: number) => String(value).padStart(2, '0');
-  const written = {
+  const formatted = {
     at,
-    time: clock(ms),
+    time: formatTimeOfDay(ms),
     day: `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`,
   };
-  seconds[index] = written;
-  return written;
+  secondsCache[index] = formatted;
+  return formatted;
 }
 
 /** Formats a relative time: `-4.2 s`, `-12m`, or `+0.412 s` after the reference. `exact` adds milliseconds. */

@@ -1,24 +1,24 @@
 import { count, list, plural } from '../../base/format.ts';
 import { isSelected, sourceName } from '../../logs/source-names.ts';
-import { type Level, type Logs, levels, type SourceState } from '../../logs/types.ts';
+import { type LogLevel, type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { joinSpans, type Spans, span, spansWidth } from '../../text/spans.ts';
-import { clean, cut } from '../../text/text.ts';
-import type { LogLayer, LogLook } from './log-types.ts';
+import { sanitizeText, truncateEnd } from '../../text/text.ts';
+import type { LogDisplayOptions, LogLayer } from './log-types.ts';
 
 /** The positions of the first and last visible line, and the total number of lines. */
-export type Range = { readonly first: number; readonly last: number; readonly of: number };
+export type LogPageRange = { readonly first: number; readonly last: number; readonly of: number };
 
 /** Returns the distinct service names of the sources. */
-const servicesOf = (sources: readonly SourceState[]): readonly string[] => [
+const servicesOf = (sources: readonly LogSourceState[]): readonly string[] => [
   ...new Set(sources.map(({ source }) => sourceName(source))),
 ];
 
 /** Builds the title (services and follow state) and the corner text (position) to fit in `columns` together. */
 export function titleAndCorner(
   layer: LogLayer,
-  logs: Logs,
-  range: Range | null,
+  logs: LogPipeline,
+  range: LogPageRange | null,
   columns: number,
 ): { readonly title: Spans; readonly corner: Spans } {
   const { counts } = logs.buffer;
@@ -27,19 +27,19 @@ export function titleAndCorner(
     layer.cursor === null
       ? [span('following')]
       : [span('paused', 'strong'), ...(fresh > 0 ? [span(` · ${count(fresh)} new`, 'strong')] : [])];
-  const who = whoTexts(layer.services, servicesOf(logs.following.sources));
-  const titles = who.map(
+  const serviceWordings = describeServices(layer.services, servicesOf(logs.following.sources));
+  const titles = serviceWordings.map(
     (text): Spans => [span('Logs', 'strong'), span(' ── ', 'faint'), span(text), span(' · '), ...state],
   );
-  const out = counts.lost;
-  const lost = out === 0 ? [''] : [` · ${count(out)} fell out`, ` · ${count(out)} out`];
+  const evicted = counts.lost;
+  const lost = evicted === 0 ? [''] : [` · ${count(evicted)} fell out`, ` · ${count(evicted)} out`];
   const corners =
     range === null
       ? lost.map((text) => text.slice(3))
       : [
           ...lost.map((text) => `${count(range.first)}–${count(range.last)} of ${count(range.of)}${text}`),
           ...lost.map((text) => `${count(range.last)} of ${count(range.of)}${text}`),
-          ...(out === 0 ? [] : [`${count(range.last)} of ${count(range.of)}`]),
+          ...(evicted === 0 ? [] : [`${count(range.last)} of ${count(range.of)}`]),
         ];
   // Shorten the service list first, then the counts. Drop the counts before truncating the shortest service list.
   for (const corner of [...corners, ''])
@@ -50,48 +50,49 @@ export function titleAndCorner(
 }
 
 /** Returns alternative wordings for the selected services, longest first: `redis1, redis2`, `all 13 services`. */
-function whoTexts(chosen: readonly string[] | null, known: readonly string[]): readonly string[] {
-  if (chosen === null) return known.length === 1 ? [clean(known[0] ?? '')] : [`all ${plural(known.length, 'service')}`];
-  const names = chosen.map((name) => clean(name));
+function describeServices(chosen: readonly string[] | null, known: readonly string[]): readonly string[] {
+  if (chosen === null)
+    return known.length === 1 ? [sanitizeText(known[0] ?? '')] : [`all ${plural(known.length, 'service')}`];
+  const names = chosen.map((name) => sanitizeText(name));
   if (names.length < 2) return [names[0] ?? 'no service'];
   const hidden = known.filter((name) => !chosen.includes(name));
   const few = hidden.length > 0 && hidden.length < 3 && hidden.length < names.length;
   return [
-    ...(few ? [`all but ${list(hidden.map((name) => clean(name)))}`] : [names.join(', '), list(names)]),
+    ...(few ? [`all but ${list(hidden.map((name) => sanitizeText(name)))}`] : [names.join(', '), list(names)]),
     plural(names.length, 'service'),
   ];
 }
 
 /** Describes a level filter: `warning and worse`, `only error`, `without debug`. */
-function levelsText(shown: readonly Level[]): string {
-  const first = levels.findIndex((level) => shown.includes(level));
-  const hidden = levels.filter((level) => !shown.includes(level));
+function levelsText(shown: readonly LogLevel[]): string {
+  const first = logLevels.findIndex((level) => shown.includes(level));
+  const hidden = logLevels.filter((level) => !shown.includes(level));
   if (shown.length === 0) return 'no level';
   if (shown.length === 1) return `only ${shown[0]}`;
-  if (hidden.length === first) return `${levels[first]} and worse`;
+  if (hidden.length === first) return `${logLevels[first]} and worse`;
   if (hidden.length <= 2) return `without ${list(hidden)}`;
-  return `only ${list(levels.filter((level) => shown.includes(level)))}`;
+  return `only ${list(logLevels.filter((level) => shown.includes(level)))}`;
 }
 
 /** Builds the status line of messages, errors and active filters, most important first. Empty if there are none. */
 export function statusSpans(
   layer: LogLayer,
-  look: LogLook,
-  logs: Logs,
+  look: LogDisplayOptions,
+  logs: LogPipeline,
   hidden: 'left' | 'right' | 'raw' | null,
 ): Spans {
-  const said: Spans = layer.said === null ? [] : [span(clean(layer.said), 'strong')];
+  const message: Spans = layer.said === null ? [] : [span(sanitizeText(layer.said), 'strong')];
   const { following } = logs;
-  const trouble: Spans =
-    following.trouble === null ? [] : [levelMark('degraded'), span(` ${clean(following.trouble)}`, 'strong')];
+  const streamError: Spans =
+    following.trouble === null ? [] : [levelMark('degraded'), span(` ${sanitizeText(following.trouble)}`, 'strong')];
   const filters: Spans[] = [
     ...(layer.levels === null ? [] : [[span(levelsText(layer.levels))]]),
     ...(layer.marked.length === 0 ? [] : [[span(`${count(layer.marked.length)} marked`)]]),
   ];
   return joinSpans(
     [
-      said,
-      trouble,
+      message,
+      streamError,
       ...searchSpans(layer, look, logs),
       hiddenSpans(hidden, look),
       ...filters,
@@ -102,22 +103,22 @@ export function statusSpans(
 }
 
 /** The displayed pattern is truncated to this length, so that the hit count after it stays visible. */
-const longestPattern = 32;
+const maxPatternColumns = 32;
 
-function searchSpans(layer: LogLayer, look: LogLook, { finder }: Logs): Spans[] {
+function searchSpans(layer: LogLayer, look: LogDisplayOptions, { finder }: LogPipeline): Spans[] {
   if (layer.filter === '') return [];
   const search = finder.state;
-  const pattern = span(`/${cut(clean(layer.filter), longestPattern)}`, 'strong');
+  const pattern = span(`/${truncateEnd(sanitizeText(layer.filter), maxPatternColumns)}`, 'strong');
   if (search === null || search.pattern !== layer.filter) return [[pattern]];
   if (search.trouble !== null)
-    return [[pattern, span(' '), levelMark('degraded'), span(` ${clean(search.trouble)}`, 'strong')]];
+    return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.trouble)}`, 'strong')]];
   const hits = ` ${count(search.hits)} ${search.hits === 1 ? 'hit' : 'hits'}`;
   const only = layer.only ? [[span(look.context === 0 ? 'only matches' : `only matches ±${look.context}`)]] : [];
   return [[pattern, span(search.caughtUp ? hits : `${hits} so far`)], ...only];
 }
 
 /** Explains where the match is when the cursor's line matches but the match is not visible. */
-function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogLook): Spans {
+function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogDisplayOptions): Spans {
   if (hidden === null) return [];
   if (hidden === 'raw') return [span('the match is in the raw line: u')];
   return [
@@ -125,10 +126,10 @@ function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogLook)
   ];
 }
 
-function streamSpans(services: readonly string[] | null, { following }: Logs): Spans {
+function streamSpans(services: readonly string[] | null, { following }: LogPipeline): Spans {
   const chosen = chosenOf(services, following.sources);
-  const named = (state: SourceState['state']) =>
-    servicesOf(chosen.filter((entry) => entry.state === state)).map((name) => clean(name));
+  const named = (state: LogSourceState['state']) =>
+    servicesOf(chosen.filter((entry) => entry.state === state)).map((name) => sanitizeText(name));
   const [lost, reading] = [named('lost'), named('reading')];
   // If only some services are stopped, a note among the log lines already reports that.
   const waiting = chosen.every(({ state }) => state === 'waiting') ? named('waiting') : [];
@@ -142,24 +143,24 @@ function streamSpans(services: readonly string[] | null, { following }: Logs): S
   );
 }
 
-const chosenOf = (services: readonly string[] | null, sources: readonly SourceState[]): readonly SourceState[] =>
+const chosenOf = (services: readonly string[] | null, sources: readonly LogSourceState[]): readonly LogSourceState[] =>
   sources.filter(({ source }) => isSelected(source, services));
 
 /** Explains why the selected services have no lines although others do. */
-function nothingOf(names: readonly string[], lost: boolean): string {
+function noLinesReason(names: readonly string[], lost: boolean): string {
   if (names.length === 0) return 'no service is chosen';
   if (lost) return `nothing of ${list(names)} is kept`;
   return `${list(names)} ${names.length === 1 ? 'has' : 'have'} written nothing`;
 }
 
 /** Returns the error if the streams of all selected services are lost. Null if lines may still arrive. */
-export function lostText(layer: LogLayer, { following }: Logs): string | null {
+export function lostText(layer: LogLayer, { following }: LogPipeline): string | null {
   const chosen = chosenOf(layer.services, following.sources);
   return chosen.length > 0 && chosen.every(({ state }) => state === 'lost') ? following.trouble : null;
 }
 
 /** Returns the messages for an empty page: why no line is shown and how to see some. */
-export function emptyTexts(layer: LogLayer, logs: Logs): readonly string[] {
+export function emptyTexts(layer: LogLayer, logs: LogPipeline): readonly string[] {
   const { buffer, following, finder } = logs;
   const chosen = chosenOf(layer.services, following.sources);
   if (buffer.size > 0) {
@@ -168,15 +169,15 @@ export function emptyTexts(layer: LogLayer, logs: Logs): readonly string[] {
     if (searching) return ['searching'];
     return [
       `none of ${count(buffer.size)} lines shows`,
-      ...(layer.only ? [`only matches of /${clean(layer.filter)}: F shows the others`] : []),
+      ...(layer.only ? [`only matches of /${sanitizeText(layer.filter)}: F shows the others`] : []),
       ...(layer.levels === null ? [] : [`${levelsText(layer.levels)}: L changes the levels`]),
       ...(layer.services === null
         ? []
         : layer.only || layer.levels !== null
-          ? [`of ${list(layer.services.map((name) => clean(name)))}: s changes the services`]
+          ? [`of ${list(layer.services.map((name) => sanitizeText(name)))}: s changes the services`]
           : [
-              `${nothingOf(
-                layer.services.map((name) => clean(name)),
+              `${noLinesReason(
+                layer.services.map((name) => sanitizeText(name)),
                 buffer.counts.lost > 0,
               )}: s chooses others`,
             ]),
@@ -185,7 +186,7 @@ export function emptyTexts(layer: LogLayer, logs: Logs): readonly string[] {
   if (following.trouble !== null) return ['nothing can be read now'];
   if (chosen.length === 0) return ['there is no container to read from'];
   if (chosen.every(({ state }) => state === 'waiting')) {
-    const names = servicesOf(chosen).map((name) => clean(name));
+    const names = servicesOf(chosen).map((name) => sanitizeText(name));
     return [`${list(names)} ${names.length === 1 ? 'does' : 'do'} not run`, 'lines show as soon as there are some'];
   }
   return [chosen.some(({ state }) => state === 'reading') ? 'reading' : 'nothing has been written yet'];

@@ -1,14 +1,14 @@
-import type { Level, LineId, Logs } from '../../logs/types.ts';
+import type { LogLevel, LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { Menu } from '../frame/menu.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import type { LogDialogLayer } from '../layers.ts';
 
 /** The format of the timestamp before each line. */
-export type StampStyle = 'none' | 'time' | 'full' | 'relative';
+export type TimestampStyle = 'none' | 'time' | 'full' | 'relative';
 
 /** Log display options. They persist when the log is closed and reopened. */
-export type LogLook = {
-  readonly stamps: StampStyle;
+export type LogDisplayOptions = {
+  readonly stamps: TimestampStyle;
   readonly wrap: boolean;
   /** Show the original lines instead of parsing them into a message and fields. */
   readonly raw: boolean;
@@ -27,9 +27,9 @@ export type LogLayer = {
   /** The services that are shown and streamed, or null for all. */
   readonly services: readonly string[] | null;
   /** The line under the cursor, or null in follow mode. */
-  readonly cursor: LineId | null;
+  readonly cursor: LogLineId | null;
   /** The first visible line when paused. Rendering scrolls from here as needed to show the cursor. */
-  readonly top: LineId | null;
+  readonly top: LogLineId | null;
   /** The value of `counts.added` when following was paused, used to count new lines. */
   readonly pausedAt: number;
   /** Columns scrolled to the right. */
@@ -39,36 +39,36 @@ export type LogLayer = {
   /** Show only matching lines and their context. */
   readonly only: boolean;
   /** The levels that are shown, or null for all. Lines without a level count as info. */
-  readonly levels: readonly Level[] | null;
+  readonly levels: readonly LogLevel[] | null;
   /** Lines marked with Space, to be saved or copied. */
-  readonly marked: readonly LineId[];
+  readonly marked: readonly LogLineId[];
   /** The result of the last key press, for the status line: `saved 1 204 lines to /tmp/…`. The next key clears it. */
   readonly said: string | null;
 };
 
 /** The log's layout in the last frame, for key handling. All its functions skip lines that are filtered out. */
-export type LogShown = {
+export type LogLayout = {
   /** The visible lines, oldest first. */
-  readonly ids: readonly LineId[];
+  readonly ids: readonly LogLineId[];
   /** Returns the line `by` lines away from `from` (null means the newest), stopping at either end. Null if there are none. */
-  step(from: LineId | null, by: number): LineId | null;
-  first(): LineId | null;
+  step(from: LogLineId | null, by: number): LogLineId | null;
+  first(): LogLineId | null;
   /** Returns the slots of all lines that pass the filter, oldest first. They are valid until the buffer changes. */
   slots(): Int32Array;
-  last(): LineId | null;
+  last(): LogLineId | null;
   /** Returns the next search match in a direction, or null if there is none. */
-  hit(from: LineId | null, direction: 1 | -1): LineId | null;
+  hit(from: LogLineId | null, direction: 1 | -1): LogLineId | null;
   /** Returns the first line at or after a time (epoch ms). */
-  at(ms: number): LineId | null;
+  at(ms: number): LogLineId | null;
   /** Returns the timestamp of a line (epoch ms). */
-  ms(line: LineId): number | null;
+  ms(line: LogLineId): number | null;
 };
 
 /** The log data and the functions that draw it. It is loaded when the first log is opened. */
 export type LogsModel = {
-  readonly logs: Logs;
-  readonly screen: (layer: LogLayer, model: Model, body: Body) => Drawn;
-  readonly menu: (layer: TogglesLayer, model: Model, room: number) => Menu;
+  readonly logs: LogPipeline;
+  readonly screen: (layer: LogLayer, model: ScreenModel, body: ScreenArea) => RenderedScreen;
+  readonly menu: (layer: TogglesLayer, model: ScreenModel, room: number) => Menu;
 };
 
 /** Intents of the log keys. */

@@ -1,12 +1,12 @@
-import type { Level, LineId, LogBuffer } from '../../logs/types.ts';
-import type { LogShown } from './log-types.ts';
+import type { LogBuffer, LogLevel, LogLineId } from '../../logs/types.ts';
+import type { LogLayout } from './log-types.ts';
 
 /** Determines which lines of a buffer are shown. */
 export type LogFilter = {
   /** The sources to show, or null for all. */
   readonly sources: ReadonlySet<number> | null;
   /** The levels to show, or null for all. */
-  readonly levels: readonly Level[] | null;
+  readonly levels: readonly LogLevel[] | null;
   /** Tests whether a buffered line matches the search. Null if there is no search. */
   readonly matches: ((slot: number) => boolean) | null;
   /** Number of context lines around each match in matches-only mode. Null shows non-matching lines too. */
@@ -14,17 +14,17 @@ export type LogFilter = {
 };
 
 /** Returns the next position that passes the filter, in the walk's direction, or -1 at the end. */
-export type Walk = () => number;
+export type PositionIterator = () => number;
 
 /** A filtered view of a buffer. It stores no results; each query scans the buffer from the given position. */
 export type LogWindow = {
   /** Whether a line passes the service and level filters, ignoring the search. Notes pass any level, markers any service. */
   readonly passes: (slot: number) => boolean;
   /** Iterates over the shown positions after `from`. Pass -1 to start at the oldest, or `size` to go back from the newest. */
-  readonly walk: (from: number, direction: 1 | -1) => Walk;
+  readonly walk: (from: number, direction: 1 | -1) => PositionIterator;
   /** Returns a line's position or, if it is filtered out, the next or else previous shown one. -1 if none is shown. */
-  readonly standsFor: (line: LineId) => number;
-  readonly shown: Omit<LogShown, 'ids'>;
+  readonly standsFor: (line: LogLineId) => number;
+  readonly shown: Omit<LogLayout, 'ids'>;
 };
 
 export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
@@ -43,7 +43,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
     return wanted === null || wanted.has(buffer.level(slot) ?? 'info') || buffer.kind(slot) === 'note';
   };
 
-  function plainWalk(from: number, direction: 1 | -1): Walk {
+  function plainWalk(from: number, direction: 1 | -1): PositionIterator {
     let position = from;
     const everything = sources === null && wanted === null;
     return () => {
@@ -56,7 +56,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
 
   const isHit = (slot: number): boolean => matches?.(slot) === true && passes(slot);
 
-  function hitWalk(from: number, direction: 1 | -1): Walk {
+  function hitWalk(from: number, direction: 1 | -1): PositionIterator {
     let position = from;
     return () => {
       const { size } = buffer;
@@ -67,10 +67,10 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
   }
 
   /** Iterates over matches and their context lines. Lines far from a match cost only the match test. */
-  function contextWalk(from: number, direction: 1 | -1, around: number): Walk {
+  function contextWalk(from: number, direction: 1 | -1, around: number): PositionIterator {
     let position = from;
     let last = from;
-    let after = reach(from, direction, around);
+    let after = remainingContext(from, direction, around);
     const waiting: number[] = [];
     return () => {
       const next = waiting.pop();
@@ -101,7 +101,7 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
   }
 
   /** Returns how many lines after a position are still context of a match at or before it. */
-  function reach(from: number, direction: 1 | -1, around: number): number {
+  function remainingContext(from: number, direction: 1 | -1, around: number): number {
     const back = plainWalk(from + direction, -direction as 1 | -1);
     for (let left = around; left > 0; left -= 1) {
       const before = back();
@@ -111,17 +111,17 @@ export function logWindow(buffer: LogBuffer, filter: LogFilter): LogWindow {
     return 0;
   }
 
-  const walk = (from: number, direction: 1 | -1): Walk =>
+  const walk = (from: number, direction: 1 | -1): PositionIterator =>
     context === null ? plainWalk(from, direction) : contextWalk(from, direction, context);
 
-  const standsFor = (line: LineId): number => {
+  const standsFor = (line: LogLineId): number => {
     // An evicted line is older than every buffered line.
     const position = buffer.positionOf(line) ?? 0;
     const next = walk(position - 1, 1)();
     return next >= 0 ? next : walk(position, -1)();
   };
 
-  const idAt = (position: number): LineId | null => (position < 0 ? null : buffer.idOf(buffer.slotAt(position)));
+  const idAt = (position: number): LogLineId | null => (position < 0 ? null : buffer.idOf(buffer.slotAt(position)));
   const newest = (): number => walk(buffer.size, -1)();
   const oldest = (): number => walk(-1, 1)();
 

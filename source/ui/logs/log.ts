@@ -1,34 +1,34 @@
 import { isSelected } from '../../logs/source-names.ts';
-import type { LineId, LogBuffer, Logs } from '../../logs/types.ts';
+import type { LogBuffer, LogLineId, LogPipeline } from '../../logs/types.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
-import { frameLines, insideOf } from '../../text/box.ts';
+import { frameInnerSize, frameLines } from '../../text/box.ts';
 import { paintLine, span } from '../../text/spans.ts';
-import { clean } from '../../text/text.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
-import { nothingShown } from '../layers.ts';
+import { sanitizeText } from '../../text/text.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { emptyLayout } from '../layers.ts';
 import { frameFor } from '../overview/layout.ts';
 import { gutterFor, lineRows } from './log-line.ts';
 import { servicesOf, togglesMenu } from './log-menus.ts';
-import { type Page, pageOf } from './log-page.ts';
+import { type LogPage, logPageOf } from './log-page.ts';
 import { painterFor } from './log-painter.ts';
-import { stampsFor } from './log-stamp.ts';
+import { timestampFormatterFor } from './log-stamp.ts';
 import { emptyTexts, lostText, statusSpans, titleAndCorner } from './log-title.ts';
 import type { LogLayer, LogsModel } from './log-types.ts';
 import { type LogWindow, logWindow } from './log-window.ts';
 
 /** Bundles the logs with the functions that draw them. */
-export const logsModel = (logs: Logs): LogsModel => ({
+export const logsModel = (logs: LogPipeline): LogsModel => ({
   logs,
   screen: (layer, model, body) => logScreen(layer, logs, model, body),
-  menu: (layer, model, room) => togglesMenu(layer, logs, model, room),
+  menu: (layer, model, maxLines) => togglesMenu(layer, logs, model, maxLines),
 });
 
 /** Draws the full-screen log, with the newest line at the bottom or starting from the chosen top line. */
-function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn {
+function logScreen(layer: LogLayer, logs: LogPipeline, model: ScreenModel, body: ScreenArea): RenderedScreen {
   const { theme } = model;
   const look = model.state.logLook;
   const frame = frameFor(model);
-  const inside = insideOf(frame, body.columns, body.lines);
+  const inside = frameInnerSize(frame, body.columns, body.lines);
   const framed = (content: readonly string[], { title, corner }: ReturnType<typeof titleAndCorner>) =>
     frameLines({ frame, columns: body.columns, lines: body.lines, focused: true, title, corner }, content, theme);
   const { buffer, finder, following } = logs;
@@ -38,7 +38,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
   const rows = Math.max(1, inside.lines - (hasStatus ? 1 : 0));
 
   const cursorMs = layer.cursor !== null && buffer.holds(layer.cursor) ? buffer.ms(layer.cursor.slot) : null;
-  const stamps = stampsFor(look.stamps, buffer, {
+  const stamps = timestampFormatterFor(look.stamps, buffer, {
     narrow: body.columns < 76,
     from: cursorMs ?? model.now,
     exact: cursorMs !== null,
@@ -47,7 +47,9 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
   const gutter = gutterFor(chosen, stamps, body.columns);
   const columns = Math.max(1, inside.columns - gutter.columns);
   const painter = painterFor(buffer, finder, { look, theme, columns, rows, shift: look.wrap ? 0 : layer.shift });
-  const page = pageOf(layer, buffer, window, rows, (slot) => (buffer.kind(slot) === 'note' ? 1 : painter.height(slot)));
+  const page = logPageOf(layer, buffer, window, rows, (slot) =>
+    buffer.kind(slot) === 'note' ? 1 : painter.height(slot),
+  );
 
   const marked = new Set(layer.marked.flatMap((line) => (buffer.holds(line) ? [line.slot] : [])));
   const searching = finder.state !== null && finder.state.trouble === null;
@@ -68,7 +70,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
   const content = painted.slice(page.above, page.above + rows);
   const lost = page.slots.length === 0 ? lostText(layer, logs) : null;
   if (lost !== null) {
-    content.push(paintLine([levelMark('degraded'), span(` ${clean(lost)}`)], inside.columns, theme));
+    content.push(paintLine([levelMark('degraded'), span(` ${sanitizeText(lost)}`)], inside.columns, theme));
   } else if (page.slots.length === 0) {
     content.push(...emptyTexts(layer, logs).map((text) => paintLine([span(text, 'faint')], inside.columns, theme)));
   }
@@ -82,7 +84,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
   return {
     lines: framed(content, titleAndCorner(layer, logs, rangeOf(page, buffer), body.columns - 2)),
     shown: {
-      ...nothingShown,
+      ...emptyLayout,
       lines: buffer.size,
       page: Math.max(1, page.slots.length - 1),
       log: { ids: idsOf(page, buffer), ...window.shown },
@@ -93,7 +95,7 @@ function logScreen(layer: LogLayer, logs: Logs, model: Model, body: Body): Drawn
 }
 
 /** Filters the buffer by the layer's services and levels, and by the search if it is valid and matches-only mode is on. */
-function logWindowOf(layer: LogLayer, context: number, { buffer, finder, following }: Logs): LogWindow {
+function logWindowOf(layer: LogLayer, context: number, { buffer, finder, following }: LogPipeline): LogWindow {
   const { services, levels, only } = layer;
   const sources =
     services === null
@@ -104,9 +106,9 @@ function logWindowOf(layer: LogLayer, context: number, { buffer, finder, followi
   return logWindow(buffer, { sources, levels, matches, context: only ? context : null });
 }
 
-const idsOf = ({ slots }: Page, buffer: LogBuffer): readonly LineId[] => slots.map((slot) => buffer.idOf(slot));
+const idsOf = ({ slots }: LogPage, buffer: LogBuffer): readonly LogLineId[] => slots.map((slot) => buffer.idOf(slot));
 
-function rangeOf({ slots }: Page, buffer: LogBuffer) {
+function rangeOf({ slots }: LogPage, buffer: LogBuffer) {
   const [first, last] = [slots[0], slots.at(-1)];
   if (first === undefined || last === undefined) return null;
   const position = (slot: number) => (buffer.positionOf(buffer.idOf(slot)) ?? 0) + 1;

@@ -1,13 +1,21 @@
 import type { Intent } from '../../keys/types.ts';
-import { type LineId, levels } from '../../logs/types.ts';
-import { clamp, closeTop, type LogDialogLayer, layered, replaceTop, type Shown, type UiState } from '../layers.ts';
-import type { LogIntent, LogLayer, LogLook, LogShown, TogglesLayer } from './log-types.ts';
+import { type LogLineId, logLevels } from '../../logs/types.ts';
+import {
+  clamp,
+  closeTop,
+  type LogDialogLayer,
+  replaceTop,
+  type ScreenLayout,
+  toggleLayer,
+  type UiState,
+} from '../layers.ts';
+import type { LogDisplayOptions, LogIntent, LogLayer, LogLayout, TogglesLayer } from './log-types.ts';
 
 type Prompt = Extract<LogDialogLayer, { typed: string }>;
 
 /** Columns scrolled horizontally per key press. */
 const shiftBy = 16;
-const mostContext = 99;
+const maxContextLines = 99;
 
 const newLog = (services: readonly string[] | null): LogLayer => ({
   kind: 'log',
@@ -31,7 +39,7 @@ const onTop = (state: UiState): LogLayer | null => {
   return top?.kind === 'log' ? top : null;
 };
 
-export const sameLine = (a: LineId, b: LineId): boolean => a.slot === b.slot && a.seq === b.seq;
+export const sameLine = (a: LogLineId, b: LogLineId): boolean => a.slot === b.slot && a.seq === b.seq;
 
 /** Updates the open log layer, wherever it is in the layer stack. */
 export const withLog = (state: UiState, change: Partial<LogLayer>): UiState => ({
@@ -40,17 +48,17 @@ export const withLog = (state: UiState, change: Partial<LogLayer>): UiState => (
 });
 
 /** Shows a message in the log's status line until the next key press. */
-export const told = (state: UiState, said: string): UiState => withLog(state, { said });
+export const withLogMessage = (state: UiState, said: string): UiState => withLog(state, { said });
 
 /** Clears the message in the log's status line. */
-export const hushed = (state: UiState): UiState => {
+export const withoutLogMessage = (state: UiState): UiState => {
   const said = logOf(state)?.said ?? null;
   return said === null ? state : withLog(state, { said: null });
 };
 
 /** Opens a log for `services` (null for all) at time `at` (null to follow the newest line). */
-export const openedLog = (state: UiState, services: readonly string[] | null, at: number | null): UiState => ({
-  ...layered(state, newLog(services)),
+export const openLogLayer = (state: UiState, services: readonly string[] | null, at: number | null): UiState => ({
+  ...toggleLayer(state, newLog(services)),
   logGoal: at,
 });
 
@@ -79,31 +87,34 @@ export function isLogEnabled(state: UiState, intent: LogIntent): boolean {
 }
 
 /** Returns the state after a log key. The logs feature handles its side effects. */
-export function reduceLog(state: UiState, intent: LogIntent, shown: Shown): UiState {
+export function reduceLog(state: UiState, intent: LogIntent, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
-  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return toggled(state, top, intent, shown);
+  if (top?.kind === 'log-levels' || top?.kind === 'log-services') return applyToggle(state, top, intent, shown);
   const log = onTop(state);
   if (log === null) return state;
-  const look = (change: Partial<LogLook>): UiState => ({ ...state, logLook: { ...state.logLook, ...change } });
+  const withOptions = (change: Partial<LogDisplayOptions>): UiState => ({
+    ...state,
+    logLook: { ...state.logLook, ...change },
+  });
   switch (intent.ui) {
     case 'log-follow':
-      return log.cursor === null ? paused(state, shown.log) : following(state);
+      return log.cursor === null ? pauseLog(state, shown.log) : resumeFollowing(state);
     case 'log-stamps':
-      return look({ stamps: nextStamps[state.logLook.stamps] });
+      return withOptions({ stamps: nextStamps[state.logLook.stamps] });
     case 'log-wrap':
-      return replaceTop(look({ wrap: !state.logLook.wrap }), { ...log, shift: 0 });
+      return replaceTop(withOptions({ wrap: !state.logLook.wrap }), { ...log, shift: 0 });
     case 'log-raw':
-      return told(
-        look({ raw: !state.logLook.raw }),
+      return withLogMessage(
+        withOptions({ raw: !state.logLook.raw }),
         state.logLook.raw ? 'lines taken apart' : 'lines as they were written',
       );
     case 'log-ansi':
-      return told(
-        look({ ansi: !state.logLook.ansi }),
+      return withLogMessage(
+        withOptions({ ansi: !state.logLook.ansi }),
         state.logLook.ansi ? 'colours of lines left out' : 'colours of lines kept',
       );
     case 'log-context':
-      return look({ context: clamp(state.logLook.context + intent.by, mostContext) });
+      return withOptions({ context: clamp(state.logLook.context + intent.by, maxContextLines) });
     case 'log-shift':
       return replaceTop(state, { ...log, shift: Math.max(0, log.shift + intent.by * shiftBy) });
     case 'log-only':
@@ -111,12 +122,12 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: Shown): UiSt
     case 'log-hit':
       return toHit(state, log, intent.by, shown.log);
     case 'log-mark':
-      return markedLine(state, log, shown.log);
+      return toggleLineMark(state, log, shown.log);
     case 'log-levels':
     case 'log-services':
-      return layered(state, { kind: intent.ui, index: firstOf(intent.ui, log, shown), changed: false });
+      return toggleLayer(state, { kind: intent.ui, index: initialMenuIndex(intent.ui, log, shown), changed: false });
     case 'log-time':
-      return layered(state, { kind: 'log-time', typed: '', trouble: null });
+      return toggleLayer(state, { kind: 'log-time', typed: '', trouble: null });
     default:
       return state;
   }
@@ -125,10 +136,13 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: Shown): UiSt
 const nextStamps = { none: 'time', time: 'full', full: 'relative', relative: 'none' } as const;
 
 /** Switches to follow mode, which keeps the newest line visible. */
-const following = (state: UiState): UiState => ({ ...withLog(state, { cursor: null, top: null }), logGoal: null });
+const resumeFollowing = (state: UiState): UiState => ({
+  ...withLog(state, { cursor: null, top: null }),
+  logGoal: null,
+});
 
 /** Pauses following at the lines currently on screen. */
-export function paused(state: UiState, shown: LogShown | null): UiState {
+export function pauseLog(state: UiState, shown: LogLayout | null): UiState {
   const log = logOf(state);
   const cursor = shown?.last() ?? null;
   if (log === null || log.cursor !== null || shown === null || cursor === null) return state;
@@ -136,7 +150,7 @@ export function paused(state: UiState, shown: LogShown | null): UiState {
 }
 
 /** Moves the cursor to a line, scrolling only if the line is not already visible. */
-export function atLine(state: UiState, line: LineId, shown: LogShown): UiState {
+export function moveToLogLine(state: UiState, line: LogLineId, shown: LogLayout): UiState {
   const visible = shown.ids.some((id) => sameLine(id, line));
   const top = visible ? shown.ids[0] : shown.step(line, -Math.floor(shown.ids.length / 3));
   return withLog(state, { cursor: line, top: top ?? line });
@@ -148,55 +162,58 @@ type Move = Extract<Intent, { ui: 'move' | 'page' | 'jump' }>;
  * Moves the cursor in a log. Moving up pauses following, and moving down past the newest line resumes it. Paging
  * scrolls the view together with the cursor.
  */
-export function movedInLog(state: UiState, log: LogLayer, intent: Move, shown: LogShown | null): UiState {
+export function moveInLog(state: UiState, log: LogLayer, intent: Move, shown: LogLayout | null): UiState {
   if (shown === null) return state;
   if (intent.ui === 'jump') {
     const first = shown.first();
-    if (intent.to === 'last' || first === null) return following(state);
+    if (intent.to === 'last' || first === null) return resumeFollowing(state);
     return { ...withLog(state, { cursor: first, top: first }), logGoal: null };
   }
-  if (intent.ui === 'move') return steppedInLog(state, log, intent.by, false, shown);
+  if (intent.ui === 'move') return stepInLog(state, log, intent.by, false, shown);
   const lines = Math.max(1, shown.ids.length - 1);
-  return steppedInLog(state, log, Math.trunc(intent.by * lines) || Math.sign(intent.by), true, shown);
+  return stepInLog(state, log, Math.trunc(intent.by * lines) || Math.sign(intent.by), true, shown);
 }
 
 /** Scrolls the view and the cursor together by `by` lines. */
-export const scrolledInLog = (state: UiState, log: LogLayer, by: number, shown: LogShown | null): UiState =>
-  shown === null ? state : steppedInLog(state, log, by, true, shown);
+export const scrollLog = (state: UiState, log: LogLayer, by: number, shown: LogLayout | null): UiState =>
+  shown === null ? state : stepInLog(state, log, by, true, shown);
 
-function steppedInLog(state: UiState, log: LogLayer, by: number, scrolls: boolean, shown: LogShown): UiState {
+function stepInLog(state: UiState, log: LogLayer, by: number, scrolls: boolean, shown: LogLayout): UiState {
   if (log.cursor === null && by > 0) return state;
   const [here, to] = [shown.step(log.cursor, 0), shown.step(log.cursor, by)];
   if (here === null || to === null) return state;
-  if (by > 0 && sameLine(here, to)) return following(state);
+  if (by > 0 && sameLine(here, to)) return resumeFollowing(state);
   const first = shown.ids[0] ?? to;
   const top = scrolls ? (shown.step(first, by) ?? first) : first;
   return { ...withLog(state, { cursor: to, top }), logGoal: null };
 }
 
-function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogShown | null): UiState {
+function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogLayout | null): UiState {
   if (shown === null) return state;
   // In follow mode, search backwards from the newest line.
   const line = log.cursor === null ? shown.hit(null, -1) : shown.hit(log.cursor, by);
   if (line === null) {
     const elsewhere = log.cursor !== null && shown.hit(log.cursor, by === 1 ? -1 : 1) !== null;
-    if (!elsewhere) return told(state, 'no match');
-    return told(state, by > 0 ? 'no newer match: N goes to older ones' : 'no older match: n goes to newer ones');
+    if (!elsewhere) return withLogMessage(state, 'no match');
+    return withLogMessage(
+      state,
+      by > 0 ? 'no newer match: N goes to older ones' : 'no older match: n goes to newer ones',
+    );
   }
-  return { ...atLine(state, line, shown), logGoal: null };
+  return { ...moveToLogLine(state, line, shown), logGoal: null };
 }
 
 /** Applies a typed search. Follow mode continues; otherwise the cursor moves to a visible match, or else to the next one. */
-export function searched(state: UiState, { cursor, filter }: LogLayer, shown: LogShown | null): UiState {
+export function applyLogSearch(state: UiState, { cursor, filter }: LogLayer, shown: LogLayout | null): UiState {
   if (shown === null || cursor === null || filter === '') return state;
   const [older, newer] = [shown.hit(cursor, -1), shown.hit(cursor, 1)];
-  const isSeen = (line: LineId | null) => line !== null && shown.ids.some((id) => sameLine(id, line));
-  const line = [older, newer].find(isSeen) ?? newer ?? older;
-  return line === null ? state : { ...atLine(state, line, shown), logGoal: null };
+  const isVisible = (line: LogLineId | null) => line !== null && shown.ids.some((id) => sameLine(id, line));
+  const line = [older, newer].find(isVisible) ?? newer ?? older;
+  return line === null ? state : { ...moveToLogLine(state, line, shown), logGoal: null };
 }
 
 /** Toggles the mark on the cursor's line and advances, so that consecutive lines are easy to mark. */
-function markedLine(state: UiState, log: LogLayer, shown: LogShown | null): UiState {
+function toggleLineMark(state: UiState, log: LogLayer, shown: LogLayout | null): UiState {
   const line = shown?.step(log.cursor, 0) ?? null;
   if (shown === null || line === null) return state;
   const rest = log.marked.filter((id) => !sameLine(id, line));
@@ -206,11 +223,11 @@ function markedLine(state: UiState, log: LogLayer, shown: LogShown | null): UiSt
 }
 
 /** Returns the menu's initial index: the first enabled item, so that pressing Enter at once does what the user expects. */
-function firstOf(menu: TogglesLayer['kind'], log: LogLayer, shown: Shown): number {
+function initialMenuIndex(menu: TogglesLayer['kind'], log: LogLayer, shown: ScreenLayout): number {
   if (menu === 'log-levels')
     return Math.max(
       0,
-      levels.findIndex((level) => log.levels?.includes(level) ?? true),
+      logLevels.findIndex((level) => log.levels?.includes(level) ?? true),
     );
   return Math.max(
     0,
@@ -222,15 +239,15 @@ function firstOf(menu: TogglesLayer['kind'], log: LogLayer, shown: Shown): numbe
 function togglesOf(
   state: UiState,
   menu: TogglesLayer,
-  shown: Shown,
+  shown: ScreenLayout,
 ): { all: readonly string[]; on: readonly string[] | null } {
   const log = logOf(state);
-  if (menu.kind === 'log-levels') return { all: levels, on: log?.levels ?? null };
+  if (menu.kind === 'log-levels') return { all: logLevels, on: log?.levels ?? null };
   return { all: shown.services, on: log?.services ?? null };
 }
 
-function toggled(state: UiState, menu: TogglesLayer, intent: LogIntent, shown: Shown): UiState {
-  if (intent.ui === 'all') return replaceTop(chosen(state, menu, null), { ...menu, changed: true });
+function applyToggle(state: UiState, menu: TogglesLayer, intent: LogIntent, shown: ScreenLayout): UiState {
+  if (intent.ui === 'all') return replaceTop(withSelection(state, menu, null), { ...menu, changed: true });
   const { all, on } = togglesOf(state, menu, shown);
   const name = all[menu.index];
   if (intent.ui !== 'toggle' || name === undefined) return state;
@@ -238,27 +255,27 @@ function toggled(state: UiState, menu: TogglesLayer, intent: LogIntent, shown: S
   const next = now.includes(name) ? now.filter((other) => other !== name) : [...now, name];
   // Use a canonical order so that equal selections compare equal. Selected items that are not listed stay selected.
   const kept = [...all.filter((other) => next.includes(other)), ...next.filter((other) => !all.includes(other))];
-  return replaceTop(chosen(state, menu, kept.length === all.length ? null : kept), { ...menu, changed: true });
+  return replaceTop(withSelection(state, menu, kept.length === all.length ? null : kept), { ...menu, changed: true });
 }
 
 /** Handles Enter in a checkbox menu. If nothing was toggled, selects only this service, or this level and worse. */
-export function acceptedToggles(state: UiState, menu: TogglesLayer, shown: Shown): UiState {
+export function acceptToggles(state: UiState, menu: TogglesLayer, shown: ScreenLayout): UiState {
   const { all } = togglesOf(state, menu, shown);
   const name = all[menu.index];
   if (menu.changed || name === undefined) return closeTop(state);
-  return closeTop(chosen(state, menu, menu.kind === 'log-levels' ? all.slice(menu.index) : [name]));
+  return closeTop(withSelection(state, menu, menu.kind === 'log-levels' ? all.slice(menu.index) : [name]));
 }
 
-function chosen(state: UiState, menu: TogglesLayer, names: readonly string[] | null): UiState {
+function withSelection(state: UiState, menu: TogglesLayer, names: readonly string[] | null): UiState {
   if (menu.kind === 'log-services') return withLog(state, { services: names });
-  const kept = levels.filter((level) => names === null || names.includes(level));
-  return withLog(state, { levels: kept.length === levels.length ? null : kept });
+  const kept = logLevels.filter((level) => names === null || names.includes(level));
+  return withLog(state, { levels: kept.length === logLevels.length ? null : kept });
 }
 
 /** Opens the save dialog with a suggested path. */
-export const askedForPath = (state: UiState, path: string): UiState =>
-  layered(state, { kind: 'log-save', typed: path, trouble: null });
+export const openSavePrompt = (state: UiState, path: string): UiState =>
+  toggleLayer(state, { kind: 'log-save', typed: path, trouble: null });
 
 /** Shows a validation error in a prompt. */
-export const troubledPrompt = (state: UiState, prompt: Prompt, trouble: string): UiState =>
+export const withPromptError = (state: UiState, prompt: Prompt, trouble: string): UiState =>
   replaceTop(state, { ...prompt, trouble });

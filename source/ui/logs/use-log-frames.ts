@@ -1,44 +1,44 @@
 import { useEffect, useEffectEvent, useReducer } from 'react';
-import type { Logs } from '../../logs/types.ts';
+import type { LogPipeline } from '../../logs/types.ts';
 import type { Clock } from '../frame/use-view.ts';
-import type { Pace } from '../terminal/pace.ts';
+import type { FramePacer } from '../terminal/pace.ts';
 
 /** Interval for merging new lines into the buffer while the log is hidden; otherwise they would pile up in the queue. */
-const unseenMs = 1_000;
+const hiddenFlushMs = 1_000;
 
 /**
  * Redraws when new lines arrive, as often as the frame pacing allows. Without new lines there are no timers or frames.
  * While the log is hidden (not `active`), lines are merged once per second and nothing is drawn.
  */
-export function useLogFrames(logs: Logs | null, active: boolean, clock: Clock, pace: Pace): void {
+export function useLogFrames(logs: LogPipeline | null, active: boolean, clock: Clock, pace: FramePacer): void {
   const [, draw] = useReducer((count: number) => count + 1, 0);
   useEffect(() => {
     if (logs === null) return;
-    let asked = false;
-    let forget = () => {};
+    let isScheduled = false;
+    let cancel = () => {};
     const frame = (): void => {
-      asked = false;
+      isScheduled = false;
       if (logs.settle() && active) draw();
     };
-    const look = (): void => {
-      if (asked) return;
-      asked = true;
-      forget = active ? pace.next(frame) : clock.after(unseenMs, frame);
+    const scheduleFrame = (): void => {
+      if (isScheduled) return;
+      isScheduled = true;
+      cancel = active ? pace.next(frame) : clock.after(hiddenFlushMs, frame);
     };
     const close = active ? pace.open() : () => {};
-    const unsubscribe = logs.subscribe(look);
+    const unsubscribe = logs.subscribe(scheduleFrame);
     // Process the lines that arrived before the subscription.
-    look();
+    scheduleFrame();
     return () => {
       unsubscribe();
-      forget();
+      cancel();
       close();
     };
   }, [logs, active, clock, pace]);
 }
 
 /** Redraws as soon as a search finishes, so that typing does not wait for a throttled frame. '' means no search. */
-export function useSearchAnswer(logs: Logs | null, pattern: string, draw: () => void): void {
+export function useRedrawOnSearchResult(logs: LogPipeline | null, pattern: string, draw: () => void): void {
   const answered = useEffectEvent(draw);
   useEffect(() => {
     if (logs === null || pattern === '') return;

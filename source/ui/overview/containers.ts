@@ -1,15 +1,15 @@
 import { age, bytes, duration, percent } from '../../base/format.ts';
 import { serviceAt } from '../../base/topology.ts';
-import type { View } from '../../monitor/types.ts';
-import { hostTolerance } from '../../stack/hosts.ts';
+import type { StackView } from '../../monitor/types.ts';
+import { describeHostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow } from '../../stack/report.ts';
-import { isWatched } from '../../stack/verdict.ts';
-import { fiveMinutes, type Pane, sinceView } from '../../systems/kit/pane.ts';
-import { keep } from '../../text/filter.ts';
-import { type Span, span } from '../../text/spans.ts';
+import { hasMonitoredTargets } from '../../stack/verdict.ts';
+import { fiveMinutePoints, type Pane, viewAgeMs } from '../../systems/kit/pane.ts';
+import { applyFilter } from '../../text/filter.ts';
+import { span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
-import { type Column, section } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { type Column, createTableSection } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
 
 type Row = ContainerRow & { readonly shownName: string };
 
@@ -20,34 +20,34 @@ export const containersPane: Pane = {
   content(view, { filter, sort, showStopped, selected, now }) {
     const { containers: all, engine } = view.report;
     const connected = engine.state === 'connected';
-    const kept = showStopped ? all : all.filter((row) => !isDone(row) || keyOf(row) === selected);
-    const rows = keep(filter, withNames(kept), matchText);
+    const kept = showStopped ? all : all.filter((row) => !isCleanlyStopped(row) || containerKeyOf(row) === selected);
+    const rows = applyFilter(filter, withNames(kept), matchText);
     const running = all.filter((row) => row.state === 'running').length;
     const hidden = all.length - kept.length;
-    const hosts = hostTolerance(view.report);
+    const hosts = describeHostTolerance(view.report);
     const table = (shown: readonly Row[]) =>
-      section({
+      createTableSection({
         columns: columnsFor(view),
         rows: shown,
-        key: keyOf,
-        trouble: (row) => troubleOf(row, view, now),
+        key: containerKeyOf,
+        trouble: (row) => problemSpansOf(row, view, now),
         dim: (row) => row.reading === 'stale',
         sort,
       });
     return {
-      level: !connected ? 'unknown' : all.some(inTrouble) ? 'degraded' : 'ok',
+      level: !connected ? 'unknown' : all.some(hasProblem) ? 'degraded' : 'ok',
       facts: [
         span(running === all.length ? `${running} running` : `${running} of ${all.length} running`),
         hosts === null ? null : span(hosts),
         hidden > 0 ? span(`${hidden} stopped hidden`, 'faint') : null,
       ].filter((fact) => fact !== null),
       sections: [table(rows)],
-      crowded: () => [table(sort === undefined ? troubledFirst(rows) : rows)],
+      crowded: () => [table(sort === undefined ? problemsFirst(rows) : rows)],
       empty:
         all.length > 0
           ? 'no container matches'
           : connected
-            ? isWatched(view.snapshot)
+            ? hasMonitoredTargets(view.snapshot)
               ? 'no container engine: members are known by their addresses'
               : 'no stack is here: `paws-top up` starts one'
             : 'no container has been seen',
@@ -59,18 +59,19 @@ const matchText = (row: Row): string =>
   `${row.shownName} ${row.name} ${row.state} ${row.health} ${row.image} ${row.role ?? ''} ${row.host ?? ''}`;
 
 /** Returns a container's unique row key: its name, or its id if it has no name. */
-export const keyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
+export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
 /** Orders containers with problems first. */
-const troubledFirst = (rows: readonly Row[]): readonly Row[] => [
-  ...rows.filter(inTrouble),
-  ...rows.filter((row) => !inTrouble(row)),
+const problemsFirst = (rows: readonly Row[]): readonly Row[] => [
+  ...rows.filter(hasProblem),
+  ...rows.filter((row) => !hasProblem(row)),
 ];
 
-const inTrouble = (row: ContainerRow): boolean => (row.state === 'running' ? row.health === 'unhealthy' : !isDone(row));
+const hasProblem = (row: ContainerRow): boolean =>
+  row.state === 'running' ? row.health === 'unhealthy' : !isCleanlyStopped(row);
 
 /** True for a non-member container that exited cleanly or never started. These can be hidden; crashed ones never are. */
-const isDone = ({ role, state, exitCode }: ContainerRow): boolean =>
+const isCleanlyStopped = ({ role, state, exitCode }: ContainerRow): boolean =>
   role === null && (state === 'created' || (state === 'exited' && (exitCode ?? 0) === 0));
 
 /** Names each row by its Compose service if that is unique. Older recordings have no `replica`. */
@@ -87,29 +88,29 @@ function withNames(rows: readonly ContainerRow[]): readonly Row[] {
   });
 }
 
-function troubleOf(row: ContainerRow, view: View, now: number): readonly Span[] | null {
+function problemSpansOf(row: ContainerRow, view: StackView, now: number): readonly TextSpan[] | null {
   const { engine } = view.snapshot;
   const lost =
     engine.state === 'reconnecting'
       ? engine
       : engine.hosts?.find(({ name, problem }) => name === row.host && problem !== null);
   if (lost !== undefined) {
-    const since = view.snapshot.at - lost.since + sinceView(view, now);
+    const since = view.snapshot.at - lost.since + viewAgeMs(view, now);
     return [span(`as of ${duration(since)} ago`, 'faint')];
   }
   if (row.state === 'missing') return [span('✖ its container is gone', 'strong'), span('✖ gone', 'strong')];
   if (row.state !== 'running' && row.state !== 'paused')
-    return [span(row.error === undefined ? '' : clean(row.error).replace(/^container /, ''), 'faint')];
+    return [span(row.error === undefined ? '' : sanitizeText(row.error).replace(/^container /, ''), 'faint')];
   return null;
 }
 
-function stateCell(row: ContainerRow): Span {
+function stateCell(row: ContainerRow): TextSpan {
   if (row.state === 'running') return span('running');
   const code = row.exitCode === null || row.state === 'missing' ? '' : ` ${row.exitCode}`;
   return span(row.state + code, row.state === 'created' ? 'plain' : 'bad');
 }
 
-function healthCell({ health }: ContainerRow): Span {
+function healthCell({ health }: ContainerRow): TextSpan {
   if (health === 'none') return span('–', 'faint');
   return span(health, health === 'unhealthy' ? 'bad' : health === 'starting' ? 'strong' : 'plain');
 }
@@ -126,11 +127,11 @@ const hostColumn: Column<Row> = {
   width: 5,
   grows: { by: 'content', max: 16 },
   keep: 75,
-  cell: (row) => clean(row.host ?? '–'),
+  cell: (row) => sanitizeText(row.host ?? '–'),
   sort: (row) => row.host ?? null,
 };
 
-function columnsFor(view: View): readonly Column<Row>[] {
+function columnsFor(view: StackView): readonly Column<Row>[] {
   return [
     {
       id: 'name',
@@ -139,7 +140,7 @@ function columnsFor(view: View): readonly Column<Row>[] {
       width: 10,
       grows: { by: 'content', max: 28 },
       keep: 100,
-      cell: (row) => clean(row.shownName),
+      cell: (row) => sanitizeText(row.shownName),
       sort: (row) => row.shownName,
     },
     { id: 'state', title: 'STATE', kind: 'identity', width: 11, keep: 90, cell: stateCell, sort: (row) => row.state },
@@ -160,7 +161,7 @@ function columnsFor(view: View): readonly Column<Row>[] {
       width: 14,
       grows: { by: 'content', max: 26 },
       keep: 24,
-      cell: (row) => span(clean(row.image.startsWith('sha256:') ? row.image.slice(7, 19) : row.image), 'faint'),
+      cell: (row) => span(sanitizeText(row.image.startsWith('sha256:') ? row.image.slice(7, 19) : row.image), 'faint'),
       sort: (row) => row.image,
     },
     {
@@ -206,7 +207,8 @@ function columnsFor(view: View): readonly Column<Row>[] {
       width: 15,
       grows: { by: 'room', max: 60 },
       keep: 50,
-      cell: (row, columns) => sparkline(view.history.series(`cpu:${keyOf(row)}`), fiveMinutes, columns, 10),
+      cell: (row, columns) =>
+        sparkline(view.history.series(`cpu:${containerKeyOf(row)}`), fiveMinutePoints, columns, 10),
     },
     {
       id: 'received',

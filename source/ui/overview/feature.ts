@@ -1,9 +1,9 @@
 import { useEffect } from 'react';
-import type { Monitor, View } from '../../monitor/types.ts';
-import { pruned } from '../actions/state-marks.ts';
-import { unnoted } from '../connections/state-connections.ts';
+import type { Monitor, StackView } from '../../monitor/types.ts';
+import { pruneRowMarks } from '../actions/state-marks.ts';
+import { withoutNote } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { inSight, settled } from '../layers.ts';
+import { withAvailablePane, withSelectionPinned } from '../layers.ts';
 
 const noteMs = 15_000;
 
@@ -15,7 +15,7 @@ export const overviewFeature: Feature = {
   hands: ({ monitor, clock, state, change, view }) => ({
     perform({ ui }) {
       // Any key clears the previous note, regardless of which feature handles the key.
-      if (state().note !== null) change(unnoted(state()));
+      if (state().note !== null) change(withoutNote(state()));
       if (ui !== 'refresh') return false;
       change({ ...state(), refreshing: true });
       monitor.refresh().finally(() => change({ ...state(), refreshing: false }));
@@ -30,10 +30,10 @@ export const overviewFeature: Feature = {
       }, [note, clock.after, state, change]);
       // Drop the marks of rows that no longer exist, and keep the selection on the row that was shown as selected.
       useEffect(() => {
-        const seen = view();
-        if (seen === null || state() !== drawn) return;
-        const focused = inSight(drawn, shown.panes);
-        const next = past === null ? settled(pruned(focused, seen), shown.keys) : focused;
+        const currentView = view();
+        if (currentView === null || state() !== drawn) return;
+        const focused = withAvailablePane(drawn, shown.panes);
+        const next = past === null ? withSelectionPinned(pruneRowMarks(focused, currentView), shown.keys) : focused;
         if (next !== drawn) change(next);
       });
       useSampling(monitor, view(), past === null ? shown.containers : null);
@@ -42,7 +42,7 @@ export const overviewFeature: Feature = {
 };
 
 /** Up to this many containers, all are sampled. That is cheap, and it makes the header totals complete. */
-const few = 60;
+const maxFullySampled = 60;
 
 /**
  * Chooses the containers whose resource usage the monitor samples: all in a normal stack, or only members and visible
@@ -50,12 +50,12 @@ const few = 60;
  */
 function useSampling(
   monitor: Pick<Monitor, 'sampleOnly'>,
-  view: View | null,
+  view: StackView | null,
   onScreen: readonly string[] | null,
 ): void {
   const containers = view?.report.containers ?? [];
   const wanted =
-    containers.length <= few
+    containers.length <= maxFullySampled
       ? null
       : [...containers.filter((row) => row.role !== null).map((row) => row.name), ...(onScreen ?? [])];
   const key = onScreen === null ? undefined : wanted === null ? null : wanted.join('\n');

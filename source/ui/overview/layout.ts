@@ -1,19 +1,19 @@
 import { systemPanes } from '../../keys/panes.ts';
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
-import type { Frame } from '../../text/box.ts';
+import type { FrameStyle } from '../../text/box.ts';
 
 /** A pane and its height in lines. A `summary` is collapsed to one line. */
-export type Slot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
+export type PaneSlot = { readonly pane: PaneId; readonly lines: number; readonly form: 'pane' | 'summary' };
 
 /** A horizontal band of the screen, made of columns of stacked panes. */
-export type Band = { readonly columns: readonly { readonly width: number; readonly slots: readonly Slot[] }[] };
+export type Band = { readonly columns: readonly { readonly width: number; readonly slots: readonly PaneSlot[] }[] };
 
-export type Layout = { readonly frame: Frame; readonly bands: readonly Band[] };
+export type Layout = { readonly frame: FrameStyle; readonly bands: readonly Band[] };
 
-export const smallest = { columns: 60, rows: 15 } as const;
+export const minTerminalSize = { columns: 60, rows: 15 } as const;
 
 /** Chooses the border style of panes for a terminal size. */
-export const frameFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): Frame =>
+export const frameFor = ({ columns, rows }: { readonly columns: number; readonly rows: number }): FrameStyle =>
   columns >= 100 && rows >= 32 ? 'boxed' : 'ruled';
 
 export type LayoutOptions = {
@@ -41,7 +41,7 @@ export function layoutFor(options: LayoutOptions): Layout {
   return { frame, bands: grid(options, frame) };
 }
 
-const fullWidth = (width: number, slot: Slot): Band => ({ columns: [{ width, slots: [slot] }] });
+const fullWidth = (width: number, slot: PaneSlot): Band => ({ columns: [{ width, slots: [slot] }] });
 
 function summaries(columns: number, lines: number, panes: readonly PaneId[], focused: PaneId): Band[] {
   const rest = Math.max(1, lines - (panes.length - 1));
@@ -56,39 +56,39 @@ type Group = readonly Shape[];
 type Shape = Pick<Pane, 'usualLines' | 'weight'> & { readonly id: PaneId };
 
 /** System panes in fixed groups of three, so that a pane's position does not depend on which other systems exist. */
-const threes = Array.from({ length: Math.ceil(systemPanes.length / 3) }, (_, row) =>
+const systemPaneRows = Array.from({ length: Math.ceil(systemPanes.length / 3) }, (_, row) =>
   systemPanes.slice(row * 3, row * 3 + 3),
 );
-const wideBands: readonly (readonly Group[])[] = threes.map((three) => three.map((pane) => [pane]));
-const narrowBands = threes.map(inTwo);
+const wideBands: readonly (readonly Group[])[] = systemPaneRows.map((three) => three.map((pane) => [pane]));
+const narrowBands = systemPaneRows.map(splitIntoTwoColumns);
 
 /** Splits panes into two columns of similar height. */
-function inTwo(panes: Group): readonly Group[] {
+function splitIntoTwoColumns(panes: Group): readonly Group[] {
   const cuts = panes.slice(1).map((_, before) => [panes.slice(0, before + 1), panes.slice(before + 1)]);
   const height = (groups: readonly Group[]) =>
     Math.max(...groups.map((group) => sum(group.map(({ usualLines }) => usualLines))));
   return cuts.sort((a, b) => height(a) - height(b))[0] ?? [panes];
 }
 
-function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: Frame): Band[] {
+function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: FrameStyle): Band[] {
   const extra = frame === 'boxed' ? 2 : 1;
   const wanted = (pane: PaneId) => (needs[pane] ?? 1) + extra;
   const bands = (columns >= 170 ? wideBands : narrowBands)
-    .map((groups) => groups.map((group) => group.filter(({ id }) => panes.includes(id))).filter(isFilled))
-    .filter(isFilled);
+    .map((groups) => groups.map((group) => group.filter(({ id }) => panes.includes(id))).filter(isNonEmpty))
+    .filter(isNonEmpty);
   const heights = bands.map((groups) => Math.max(...groups.map((group) => sum(group.map(({ id }) => wanted(id))))));
 
-  const leastContainers = Math.min(wanted('containers'), extra + 4);
+  const minContainerLines = Math.min(wanted('containers'), extra + 4);
   const timeline = Math.min(wanted('timeline'), extra + (frame === 'boxed' ? 4 : 2));
-  const room = Math.max(0, lines - leastContainers - timeline);
+  const availableLines = Math.max(0, lines - minContainerLines - timeline);
   // If not all bands fit, one stays expanded and the others collapse to a summary line.
-  const fits = sum(heights) <= room;
+  const fits = sum(heights) <= availableLines;
   const withFocus = bands.findIndex((groups) => groups.flat().some(({ id }) => id === focused));
   const open = Math.max(0, withFocus);
   const drawn = bands.map((groups, index) => {
     const height = heights[index] ?? 0;
     if (!fits && index !== open) return summaryBand(groups.flat(), columns);
-    return bandOf(groups, columns, fits ? height : Math.min(height, room - (bands.length - 1)), wanted);
+    return bandOf(groups, columns, fits ? height : Math.min(height, availableLines - (bands.length - 1)), wanted);
   });
   const taken = sum(drawn.map(heightOf));
   const containers = Math.min(wanted('containers'), lines - taken - timeline);
@@ -99,7 +99,7 @@ function grid({ columns, lines, panes, focused, needs }: LayoutOptions, frame: F
   ];
 }
 
-const isFilled = (items: readonly unknown[]): boolean => items.length > 0;
+const isNonEmpty = (items: readonly unknown[]): boolean => items.length > 0;
 const heightOf = ({ columns }: Band): number => sum((columns[0]?.slots ?? []).map(({ lines }) => lines));
 
 /** Divides `columns` by weight into widths that add up exactly. */
@@ -130,7 +130,7 @@ function bandOf(groups: readonly Group[], columns: number, lines: number, wanted
     columns: groups.map((group, column) => {
       const total = sum(group.map(({ id }) => wanted(id)));
       let left = lines;
-      const slots = group.map(({ id }, index): Slot => {
+      const slots = group.map(({ id }, index): PaneSlot => {
         const share =
           index === group.length - 1 ? left : Math.min(left, Math.round((lines * wanted(id)) / Math.max(total, lines)));
         left -= share;

@@ -1,26 +1,26 @@
-import { worst } from '../../base/levels.ts';
-import type { View } from '../../monitor/types.ts';
-import { inCluster } from '../../stack/clusters.ts';
+import { worstLevelOf } from '../../base/levels.ts';
+import type { StackView } from '../../monitor/types.ts';
+import { narrowReportToCluster } from '../../stack/clusters.ts';
 import { levelMark, type PaneContent, type PaneId } from '../../systems/kit/pane.ts';
-import { type Frame, frameLines, insideOf } from '../../text/box.ts';
+import { type FrameStyle, frameInnerSize, frameLines } from '../../text/box.ts';
 import { filterFor } from '../../text/filter.ts';
-import { paintLine, paintPicked, type Spans, span, spansWidth } from '../../text/spans.ts';
-import type { Section } from '../../text/table.ts';
-import { clean } from '../../text/text.ts';
+import { paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import type { TableSection } from '../../text/table.ts';
+import { sanitizeText } from '../../text/text.ts';
 import { markSign } from '../actions/state-marks.ts';
-import { linesOf, rowsOf, windowOf } from '../frame/rows.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
-import { nothingShown, type Shown, selectedKey } from '../layers.ts';
-import { layoutFor, type Slot } from './layout.ts';
-import { paneOf, panesOf, type Shape } from './panes.ts';
+import { countTableLines, tableRowsOf, visibleRowsOf } from '../frame/rows.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { emptyLayout, type ScreenLayout, selectedKey } from '../layers.ts';
+import { layoutFor, type PaneSlot } from './layout.ts';
+import { type OverviewPane, paneOf, panesOf } from './panes.ts';
 
 /** Draws the stack's panes. They get their expected size even before the first data arrives. */
-export function overview(model: Model, body: Body): Drawn {
+export function drawOverview(model: ScreenModel, body: ScreenArea): RenderedScreen {
   const { view, state } = model;
   const present = panesOf(view);
   const focused = present.some((pane) => pane.id === state.pane) ? state.pane : 'containers';
   const contents = new Map<PaneId, PaneContent | null>(
-    present.map((pane) => [pane.id, view === null ? null : contentOf(pane, model, view)]),
+    present.map((pane) => [pane.id, view === null ? null : paneContentOf(pane, model, view)]),
   );
   const layout = layoutFor({
     columns: body.columns,
@@ -32,7 +32,7 @@ export function overview(model: Model, body: Body): Drawn {
     needs: Object.fromEntries(
       present.map((pane) => [
         pane.id,
-        view === null ? pane.usualLines : needOf(pane, contents.get(pane.id) ?? null, model, view),
+        view === null ? pane.usualLines : preferredHeightOf(pane, contents.get(pane.id) ?? null, model, view),
       ]),
     ),
   });
@@ -41,8 +41,8 @@ export function overview(model: Model, body: Body): Drawn {
     for (const { width, slots } of columns) {
       for (const { pane, form, lines } of slots) {
         const content = contents.get(pane);
-        const room = form === 'summary' ? 0 : insideOf(layout.frame, width, lines).lines;
-        if (content?.crowded !== undefined && linesOf(content.sections) > room)
+        const available = form === 'summary' ? 0 : frameInnerSize(layout.frame, width, lines).lines;
+        if (content?.crowded !== undefined && countTableLines(content.sections) > available)
           contents.set(pane, { ...content, sections: content.crowded() });
       }
     }
@@ -50,7 +50,7 @@ export function overview(model: Model, body: Body): Drawn {
 
   let page = 1;
   let containers: readonly string[] | null = null;
-  const places: Place[] = [];
+  const places: PanePosition[] = [];
   let above = 0;
   const lines = layout.bands.flatMap(({ columns }) => {
     let left = 0;
@@ -64,7 +64,7 @@ export function overview(model: Model, body: Body): Drawn {
           stack.push(summaryLine(paneOf(slot.pane), content, width, model));
           continue;
         }
-        if (slot.pane === focused) page = insideOf(layout.frame, width, slot.lines).lines - 1;
+        if (slot.pane === focused) page = frameInnerSize(layout.frame, width, slot.lines).lines - 1;
         const drawn = paneLines(slot, content, { width, frame: layout.frame, focused: slot.pane === focused, model });
         if (slot.pane === 'containers') containers = drawn.keys.filter((key) => key !== null);
         places.push({ ...place, keys: drawn.keys });
@@ -81,27 +81,27 @@ export function overview(model: Model, body: Body): Drawn {
   return {
     lines,
     shown: {
-      ...nothingShown,
+      ...emptyLayout,
       keys: content?.sections.flatMap((section) => section.keys) ?? [],
       sortable: sortableOf(content),
       page: Math.max(1, page),
       containers,
-      spotAt: spotIn(places),
+      spotAt: mouseTargetLookup(places),
     },
   };
 }
 
 /** The screen position of a drawn pane, and the row keys of the lines below its title. */
-type Place = {
-  readonly slot: Slot;
+type PanePosition = {
+  readonly slot: PaneSlot;
   readonly top: number;
   readonly left: number;
   readonly right: number;
   readonly keys: readonly (string | null)[];
 };
 
-const spotIn =
-  (places: readonly Place[]): Shown['spotAt'] =>
+const mouseTargetLookup =
+  (places: readonly PanePosition[]): ScreenLayout['spotAt'] =>
   (row, column) => {
     const place = places.findLast(({ top, left, right }) => row >= top && column >= left && column < right);
     if (place === undefined) return null;
@@ -110,13 +110,13 @@ const spotIn =
   };
 
 /** Returns the distinct columns that the pane can be sorted by. */
-function sortableOf(content: PaneContent | null | undefined): Section['sortable'] {
+function sortableOf(content: PaneContent | null | undefined): TableSection['sortable'] {
   const all = content?.sections.flatMap((section) => section.sortable) ?? [];
   return all.filter((each, index) => all.findIndex(({ column }) => column === each.column) === index);
 }
 
 /** Returns a pane's content with its filter and sort order applied. */
-export function contentOf(pane: Shape, { state, now }: Model, view: View): PaneContent {
+export function paneContentOf(pane: OverviewPane, { state, now }: ScreenModel, view: StackView): PaneContent {
   const options = {
     filter: filterFor(state.filters[pane.id] ?? ''),
     sort: state.sorts[pane.id],
@@ -128,13 +128,13 @@ export function contentOf(pane: Shape, { state, now }: Model, view: View): PaneC
   if (clusters.length === 0) return pane.content(view, options);
   const above: string[] = [];
   const each = clusters.map((cluster) => {
-    const own = { ...view, report: inCluster(view.report, cluster) };
+    const own = { ...view, report: narrowReportToCluster(view.report, cluster) };
     const content = pane.content(own, { ...options, cluster: { ...cluster, above } });
     above.push(...content.sections.flatMap(({ keys }) => keys));
-    return { name: span(clean(cluster.name), 'strong'), content };
+    return { name: span(sanitizeText(cluster.name), 'strong'), content };
   });
   return {
-    level: worst(each.map(({ content }) => content)),
+    level: worstLevelOf(each.map(({ content }) => content)),
     facts: each.flatMap(({ name, content: { facts } }) => [name, ...facts.slice(0, 1)]),
     sections: each.flatMap(({ content }) => content.sections),
     empty: 'no member matches',
@@ -142,15 +142,20 @@ export function contentOf(pane: Shape, { state, now }: Model, view: View): PaneC
 }
 
 /** Returns a pane's preferred height. The filter is ignored, so that the layout does not jump while the user types. */
-function needOf(pane: Shape, content: PaneContent | null, model: Model, view: View): number {
+function preferredHeightOf(
+  pane: OverviewPane,
+  content: PaneContent | null,
+  model: ScreenModel,
+  view: StackView,
+): number {
   const filtered = (model.state.filters[pane.id] ?? '') !== '';
-  const whole = filtered ? contentOf(pane, { ...model, state: { ...model.state, filters: {} } }, view) : content;
+  const whole = filtered ? paneContentOf(pane, { ...model, state: { ...model.state, filters: {} } }, view) : content;
   const sections = whole?.sections ?? [];
-  return Math.max(1, linesOf(sections) + sections.length - 1);
+  return Math.max(1, countTableLines(sections) + sections.length - 1);
 }
 
 /** Builds a pane title in at most `room` columns: number, status mark unless ok, name, and as many facts as fit. */
-function titleSpans(pane: Shape, content: PaneContent | null, focused: boolean, room: number): Spans {
+function titleSpans(pane: OverviewPane, content: PaneContent | null, focused: boolean, available: number): Spans {
   const level = content?.level ?? 'ok';
   const name = [
     span(`${pane.number} `, 'faint'),
@@ -164,36 +169,36 @@ function titleSpans(pane: Shape, content: PaneContent | null, focused: boolean, 
     ...facts.slice(0, count).flatMap((fact, index) => [span(index === 0 ? ' ── ' : ' · ', 'faint'), fact]),
   ];
   let count = facts.length;
-  while (count > 0 && spansWidth(withFacts(count)) > room) count -= 1;
+  while (count > 0 && spansWidth(withFacts(count)) > available) count -= 1;
   return withFacts(count);
 }
 
-function summaryLine(pane: Shape, content: PaneContent | null, width: number, { theme }: Model): string {
+function summaryLine(pane: OverviewPane, content: PaneContent | null, width: number, { theme }: ScreenModel): string {
   return ` ${paintLine(titleSpans(pane, content, false, width - 2), width - 2, theme)} `;
 }
 
 type PaneDrawing = {
   readonly width: number;
-  readonly frame: Frame;
+  readonly frame: FrameStyle;
   readonly focused: boolean;
-  readonly model: Model;
+  readonly model: ScreenModel;
 };
 
 function paneLines(
-  slot: Slot,
+  slot: PaneSlot,
   content: PaneContent | null,
   { width, frame, focused, model }: PaneDrawing,
 ): { lines: string[]; keys: readonly (string | null)[] } {
   const { state, theme } = model;
   const pane = paneOf(slot.pane);
-  const inside = insideOf(frame, width, slot.lines);
+  const inside = frameInnerSize(frame, width, slot.lines);
   const keys = content?.sections.flatMap((section) => section.keys) ?? [];
   const selected = focused ? selectedKey(state, keys) : undefined;
-  const rows = rowsOf(content?.sections ?? [], inside.columns, inside.lines);
-  const visible = windowOf(rows, selected, inside.lines, slot.pane === 'timeline');
+  const rows = tableRowsOf(content?.sections ?? [], inside.columns, inside.lines);
+  const visible = visibleRowsOf(rows, selected, inside.lines, slot.pane === 'timeline');
   const painted = visible.rows.map((row) =>
     row.key !== null && row.key === selected
-      ? paintPicked(row.spans, inside.columns, theme)
+      ? paintSelectedLine(row.spans, inside.columns, theme)
       : paintLine(row.spans, inside.columns, theme),
   );
   if (keys.length === 0 && content !== null)
@@ -207,12 +212,12 @@ function paneLines(
   const corner: Spans = [
     ...(marks.length === 0 ? [] : [span(`${marks.length} marked`, 'strong')]),
     ...(marks.length > 0 && (filter !== '' || visible.hidden > 0) ? [span(' ')] : []),
-    ...(filter === '' ? [] : [span('filter ', 'faint'), span(clean(filter), 'strong')]),
+    ...(filter === '' ? [] : [span('filter ', 'faint'), span(sanitizeText(filter), 'strong')]),
     ...(filter !== '' && visible.hidden > 0 ? [span(' ')] : []),
     ...(visible.hidden > 0 ? [span(`${visible.from}–${visible.to} of ${keys.length}`, 'faint')] : []),
   ];
-  const room = width - 4 - (corner.length === 0 ? 0 : spansWidth(corner) + 2);
-  const title = titleSpans(pane, content, focused, room);
+  const available = width - 4 - (corner.length === 0 ? 0 : spansWidth(corner) + 2);
+  const title = titleSpans(pane, content, focused, available);
   const options = { frame, columns: width, lines: slot.lines, focused, title, corner, gutter };
   return {
     lines: frameLines(options, painted, theme),

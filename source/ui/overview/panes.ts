@@ -1,30 +1,30 @@
-import { isFurther, systemPanes, timelineNumber } from '../../keys/panes.ts';
+import { isOptionalPane, systemPanes, timelineNumber } from '../../keys/panes.ts';
 import type { Binding } from '../../keys/types.ts';
-import type { View } from '../../monitor/types.ts';
+import type { StackView } from '../../monitor/types.ts';
 import type { Pane, PaneId } from '../../systems/kit/pane.ts';
 import { containersPane } from './containers.ts';
 import { timelinePane } from './timeline.ts';
 
 /** A pane with its id and its number in the overview. */
-export type Shape = Pane & { readonly id: PaneId; readonly number: number };
+export type OverviewPane = Pane & { readonly id: PaneId; readonly number: number };
 
 /** All panes, from the top of the screen to the bottom. */
-const panes: readonly Shape[] = [
+const panes: readonly OverviewPane[] = [
   { ...containersPane, id: 'containers', number: 1 },
   ...systemPanes,
   { ...timelinePane, id: 'timeline', number: timelineNumber },
 ];
 
 /** Returns the stack's panes. Before the first data arrives, returns the default panes. */
-export const panesOf = (view: View | null): readonly Shape[] =>
-  panes.filter((pane) => (view === null ? !isFurther(pane) : pane.present(view.report)));
+export const panesOf = (view: StackView | null): readonly OverviewPane[] =>
+  panes.filter((pane) => (view === null ? !isOptionalPane(pane) : pane.present(view.report)));
 
-export function paneOf(id: PaneId): Shape {
+export function paneOf(id: PaneId): OverviewPane {
   const pane = panes.find((candidate) => candidate.id === id);
   if (pane === undefined) throw new Error(`no pane ${id}`);
   return pane;
 }
 
 /** Whether a key binding targets an optional pane that this stack does not have. */
-export const leadsNowhere = ({ further, intent }: Binding, view: View | null): boolean =>
+export const targetsMissingPane = ({ further, intent }: Binding, view: StackView | null): boolean =>
   further === true && !panesOf(view).some(({ id }) => intent.ui === 'pane' && intent.to === id);

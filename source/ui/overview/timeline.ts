@@ -1,21 +1,21 @@
-import { inTime } from '../../base/event-order.ts';
-import { whoText } from '../../base/event-text.ts';
+import { sortEventsByTime } from '../../base/event-order.ts';
+import { eventAttribution } from '../../base/event-text.ts';
 import type { StackEvent } from '../../base/events.ts';
 import { elapsed, plural } from '../../base/format.ts';
-import { incidentBrief, incidentText } from '../../stack/incident-text.ts';
+import { formatIncident, formatIncidentBrief } from '../../stack/incident-text.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import type { Pane } from '../../systems/kit/pane.ts';
-import { keep } from '../../text/filter.ts';
-import { hung, type Span, type Spans, span, spansWidth } from '../../text/spans.ts';
-import type { Section } from '../../text/table.ts';
-import { clean, fill } from '../../text/text.ts';
+import { applyFilter } from '../../text/filter.ts';
+import { hangingIndentSpans, type Spans, span, spansWidth, type TextSpan } from '../../text/spans.ts';
+import type { TableSection } from '../../text/table.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
 
 export const timelinePane: Pane = {
   title: 'Timeline',
   usualLines: 1,
   present: () => true,
   content(view, { filter }) {
-    const events = keep(filter, inTime(view.events), eventText);
+    const events = applyFilter(filter, sortEventsByTime(view.events), eventText);
     const open = view.incidents.filter(({ to }) => to === null).length;
     return {
       level: 'ok',
@@ -32,7 +32,7 @@ export const timelinePane: Pane = {
 export const eventText = (event: StackEvent): string =>
   `${event.source} ${event.subject ?? ''} ${event.text} ${event.by ?? ''}`;
 
-const marks: Record<StackEvent['level'], Span> = {
+const marks: Record<StackEvent['level'], TextSpan> = {
   good: span('●', 'good'),
   info: span('·', 'faint'),
   warning: span('▲', 'warning'),
@@ -45,7 +45,10 @@ const marks: Record<StackEvent['level'], Span> = {
  * Events from before startup are dimmed and marked `‹`. Narrow screens omit the milliseconds and the source.
  */
 export function eventSpans(event: StackEvent, columns: number, incidents: readonly Incident[] = []): Spans {
-  const line = [...beforeEvent(event, columns, incidents), span(clean(event.text), event.id < 0 ? 'faint' : 'plain')];
+  const line = [
+    ...eventPrefix(event, columns, incidents),
+    span(sanitizeText(event.text), event.id < 0 ? 'faint' : 'plain'),
+  ];
   const [took, by] = [tookSpans(event, incidents), bySpans(event)];
   const fits = (more: Spans): boolean => spansWidth([...line, ...more]) <= columns;
   return [...line, ...([[...took, ...by], took, by].find(fits) ?? [])];
@@ -54,14 +57,14 @@ export function eventSpans(event: StackEvent, columns: number, incidents: readon
 /** Formats an event in full, wrapped over several lines if necessary. */
 export function eventLines(event: StackEvent, columns: number, incidents: readonly Incident[] = []): readonly Spans[] {
   const more = [...tookSpans(event, incidents), ...bySpans(event)].map(({ text }) => text);
-  return hung(beforeEvent(event, columns, incidents), [event.text, ...more].join(''), columns);
+  return hangingIndentSpans(eventPrefix(event, columns, incidents), [event.text, ...more].join(''), columns);
 }
 
-function beforeEvent(event: StackEvent, columns: number, incidents: readonly Incident[]): Spans {
+function eventPrefix(event: StackEvent, columns: number, incidents: readonly Incident[]): Spans {
   const before = event.id < 0;
   return [
     ...barOf(event, incidents),
-    span(clock(event.at, columns >= 70), 'faint'),
+    span(formatTimeOfDay(event.at, columns >= 70), 'faint'),
     span(before ? '‹' : ' ', 'faint'),
     before ? span(marks[event.level].text, 'faint') : marks[event.level],
     ...sourceSpans(event.source, columns),
@@ -69,53 +72,55 @@ function beforeEvent(event: StackEvent, columns: number, incidents: readonly Inc
 }
 
 const sourceSpans = (source: string, columns: number): Spans =>
-  columns >= 56 ? [span(` ${fill(clean(source), 8)} `, 'faint')] : [span(' ')];
+  columns >= 56 ? [span(` ${padToWidth(sanitizeText(source), 8)} `, 'faint')] : [span(' ')];
 
 function tookSpans({ id }: StackEvent, incidents: readonly Incident[]): Spans {
   const incident = incidents.find((one) => one.id === id);
-  return incident?.to == null ? [] : [span(` · over after ${exactly(incident.to - incident.from)}`, 'strong')];
+  return incident?.to == null
+    ? []
+    : [span(` · over after ${formatIncidentDuration(incident.to - incident.from)}`, 'strong')];
 }
 
 function bySpans(event: StackEvent): Spans {
-  const who = whoText(event);
-  return who === '' ? [] : [span(clean(who), 'faint')];
+  const initiator = eventAttribution(event);
+  return initiator === '' ? [] : [span(sanitizeText(initiator), 'faint')];
 }
 
 /** Formats an incident's duration, to a tenth of a second if it is under a minute. */
-const exactly = (ms: number): string => (ms < 59_950 ? `${Math.round(ms / 100) / 10} s` : elapsed(ms));
+const formatIncidentDuration = (ms: number): string => (ms < 59_950 ? `${Math.round(ms / 100) / 10} s` : elapsed(ms));
 
 /** Returns the bar that marks an event as part of an incident, highlighted while the incident is open. */
 function barOf({ id }: StackEvent, incidents: readonly Incident[]): Spans {
   if (incidents.length === 0) return [];
   const known =
-    belonging.get(incidents) ?? new Map(incidents.flatMap((one) => one.events.map((event) => [event, one])));
-  belonging.set(incidents, known);
+    incidentByEventCache.get(incidents) ?? new Map(incidents.flatMap((one) => one.events.map((event) => [event, one])));
+  incidentByEventCache.set(incidents, known);
   const incident = known.get(id);
   return [incident === undefined ? span(' ') : span('│', incident.to === null ? 'bad' : 'faint')];
 }
-const belonging = new WeakMap<readonly Incident[], ReadonlyMap<number, Incident>>();
+const incidentByEventCache = new WeakMap<readonly Incident[], ReadonlyMap<number, Incident>>();
 
 /** Formats an incident as one line: start time, whether it is open, and its description. */
 export function incidentSpans(incident: Incident, columns: number): Spans {
-  const before = beforeIncident(incident, columns);
-  const whole = [...before, span(clean(incidentText(incident)))];
-  return spansWidth(whole) <= columns ? whole : [...before, span(clean(incidentBrief(incident)))];
+  const before = incidentPrefix(incident, columns);
+  const whole = [...before, span(sanitizeText(formatIncident(incident)))];
+  return spansWidth(whole) <= columns ? whole : [...before, span(sanitizeText(formatIncidentBrief(incident)))];
 }
 
 /** Formats an incident in full, wrapped over several lines if necessary. */
 export const incidentLines = (incident: Incident, columns: number): readonly Spans[] =>
-  hung(beforeIncident(incident, columns), incidentText(incident), columns);
+  hangingIndentSpans(incidentPrefix(incident, columns), formatIncident(incident), columns);
 
-const beforeIncident = ({ from, to, system }: Incident, columns: number): Spans => [
+const incidentPrefix = ({ from, to, system }: Incident, columns: number): Spans => [
   span(' '),
-  span(clock(from, columns >= 70), 'faint'),
+  span(formatTimeOfDay(from, columns >= 70), 'faint'),
   span(' '),
   to === null ? marks.bad : marks.good,
   ...sourceSpans(system, columns),
 ];
 
 /** Formats a local time of day as `21:03:58`, optionally with milliseconds. */
-export function clock(at: number, milliseconds = false): string {
+export function formatTimeOfDay(at: number, milliseconds = false): string {
   const date = new Date(at);
   const two = (value: number) => String(value).padStart(2, '0');
   const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
@@ -131,7 +136,7 @@ function keysOf(events: readonly StackEvent[]): readonly string[] {
 const known = new WeakMap<readonly StackEvent[], readonly string[]>();
 
 /** Builds the events table. It has no sortable columns, because events are always in time order. */
-function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): Section {
+function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): TableSection {
   return {
     keys: keysOf(events),
     headed: false,

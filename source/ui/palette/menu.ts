@@ -1,19 +1,19 @@
-import { ofLogs, showChords } from '../../keys/markdown.ts';
+import { isLogBinding, showChords } from '../../keys/markdown.ts';
 import { bindings } from '../../keys/table.ts';
-import type { Intent, Scope } from '../../keys/types.ts';
+import type { Intent, KeyScope } from '../../keys/types.ts';
 import { fuzzyScore } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sortAfter } from '../../text/table.ts';
-import { clean, fill } from '../../text/text.ts';
-import { everyDeed } from '../actions/action-offers.ts';
-import { everybody } from '../detail/subject.ts';
+import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { listActionTargetPairs } from '../actions/action-offers.ts';
+import { allSubjects } from '../detail/subject.ts';
 import { type Menu, menuOf } from '../frame/menu.ts';
-import type { Model } from '../frame/screen.ts';
-import { closeTop, type Layer, type Shown, sortedIn } from '../layers.ts';
+import type { ScreenModel } from '../frame/screen.ts';
+import { closeTop, type Layer, type ScreenLayout, sortTargetOf } from '../layers.ts';
 import { logOf } from '../logs/state-logs.ts';
-import { leadsNowhere, paneOf } from '../overview/panes.ts';
-import { listings } from '../sessions/listings.ts';
-import { isEnabled, isOffered } from '../state-keys.ts';
+import { paneOf, targetsMissingPane } from '../overview/panes.ts';
+import { sessionListings } from '../sessions/listings.ts';
+import { isBindingAvailable, isIntentEnabled } from '../state-keys.ts';
 
 /** A palette entry: the intent of a key binding, or an action on a target. */
 type Command = { readonly name: string; readonly help: string; readonly keys: string; readonly intent: Intent };
@@ -22,18 +22,18 @@ type Command = { readonly name: string; readonly help: string; readonly keys: st
  * Returns the commands that match the typed text, best first, or all in key table order if it is empty. Log commands
  * appear only above a log. Per-target actions appear only once something is typed, because there are so many.
  */
-function paletteChoices(typed: string, model: Model): readonly Command[] {
+function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
   const { state, theme } = model;
   const below = closeTop(state);
-  const scopes: readonly Scope[] = logOf(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
+  const scopes: readonly KeyScope[] = logOf(state) === null ? ['global', 'list', 'past'] : ['log', 'global', 'list'];
   const commands = bindings
     .filter(
       (binding) =>
         scopes.includes(binding.scope) &&
         !unlisted.has(binding.intent.ui) &&
-        isOffered(state, binding) &&
-        !leadsNowhere(binding, model.view) &&
-        ((!ofLogs(binding) && binding.scope !== 'past') || isEnabled(below, binding.intent)),
+        isBindingAvailable(state, binding) &&
+        !targetsMissingPane(binding, model.view) &&
+        ((!isLogBinding(binding) && binding.scope !== 'past') || isIntentEnabled(below, binding.intent)),
     )
     .map((binding) => ({
       name: binding.label,
@@ -42,7 +42,7 @@ function paletteChoices(typed: string, model: Model): readonly Command[] {
       intent: binding.intent,
     }));
   if (typed === '') return commands;
-  return [...commands, ...deeds(model)]
+  return [...commands, ...actionCommands(model)]
     .map((command) => ({ command, score: fuzzyScore(typed, `${command.name} ${command.help}`) }))
     .filter((entry): entry is { command: Command; score: number } => entry.score !== null)
     .sort((a, b) => b.score - a.score)
@@ -51,11 +51,11 @@ function paletteChoices(typed: string, model: Model): readonly Command[] {
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
 const unlisted: ReadonlySet<Intent['ui']> = new Set(['move', 'page', 'palette', 'back', 'quit-now']);
 
-function deeds({ actions, view }: Model): readonly Command[] {
+function actionCommands({ actions, view }: ScreenModel): readonly Command[] {
   if (actions === null || view === null) return [];
-  return everyDeed(actions.list(), everybody(view), view).map(({ action, target }) => ({
-    name: clean(`${action.label.toLowerCase()} ${target.name}`),
-    help: clean(action.does),
+  return listActionTargetPairs(actions.list(), allSubjects(view), view).map(({ action, target }) => ({
+    name: sanitizeText(`${action.label.toLowerCase()} ${target.name}`),
+    help: sanitizeText(action.does),
     keys: '',
     intent: { ui: 'act', actions: [action.id], on: [target] },
   }));
@@ -63,34 +63,34 @@ function deeds({ actions, view }: Model): readonly Command[] {
 
 export function paletteMenu(
   layer: Extract<Layer, { kind: 'palette' }>,
-  model: Model,
-  room: number,
-): Menu & Pick<Shown, 'commands'> {
+  model: ScreenModel,
+  maxLines: number,
+): Menu & Pick<ScreenLayout, 'commands'> {
   const choices = paletteChoices(layer.filter, model);
   const width = Math.min(32, Math.max(20, ...choices.slice(0, 40).map(({ name }) => name.length + 2)));
   const rows = choices.map(({ name, help, keys }): [Spans, Spans] => [
-    [span(fill(name, width)), span(help, 'faint')],
+    [span(padToWidth(name, width)), span(help, 'faint')],
     [span(keys, 'faint')],
   ]);
-  const title = [span(': ', 'strong'), span(clean(layer.filter)), span('▏')];
-  const menu = menuOf(title, rows, layer.index, model, Math.min(room, 14), 'no command matches');
+  const title = [span(': ', 'strong'), span(sanitizeText(layer.filter)), span('▏')];
+  const menu = menuOf(title, rows, layer.index, model, Math.min(maxLines, 14), 'no command matches');
   return { ...menu, commands: choices.map(({ intent }) => intent) };
 }
 
 export function sortMenu(
   layer: Extract<Layer, { kind: 'sort' }>,
-  columns: Shown['sortable'],
-  model: Model,
-  room: number,
+  columns: ScreenLayout['sortable'],
+  model: ScreenModel,
+  maxLines: number,
 ): Menu {
   const { state } = model;
   const list = state.layers.find((below) => below.kind === 'sessions');
-  const current = state.sorts[sortedIn(state)];
+  const current = state.sorts[sortTargetOf(state)];
   const rows = columns.map((each): [Spans, Spans] => {
     const next = sortAfter(each, current).descending ? 'descending ↓' : 'ascending ↑';
     const now = current?.column === each.column ? [span(current.descending ? 'now ↓' : 'now ↑', 'faint')] : [];
-    return [[span(fill(each.title, 14)), span(next, 'faint')], now];
+    return [[span(padToWidth(each.title, 14)), span(next, 'faint')], now];
   });
-  const title = [span('Sort ', 'strong'), span(`${(list ? listings[list.view] : paneOf(state.pane)).title} by`)];
-  return menuOf(title, rows, layer.index, model, room, 'nothing to sort');
+  const title = [span('Sort ', 'strong'), span(`${(list ? sessionListings[list.view] : paneOf(state.pane)).title} by`)];
+  return menuOf(title, rows, layer.index, model, maxLines, 'nothing to sort');
 }

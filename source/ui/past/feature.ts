@@ -1,149 +1,165 @@
 import { useEffect, useEffectEvent } from 'react';
 import { toProblem } from '../../base/errors.ts';
 import type { Intent } from '../../keys/types.ts';
-import { seenFrom } from '../../monitor/moments.ts';
-import type { Position, Recording, Travel, View } from '../../monitor/types.ts';
-import { noted, unnoted } from '../connections/state-connections.ts';
+import { eventObservedAt } from '../../monitor/moments.ts';
+import type { RecordingControls, StackView, TimePosition, TimeTravel } from '../../monitor/types.ts';
+import { withNote, withoutNote } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
 import type { PlayModel } from '../frame/screen.ts';
-import { closeTop, eventIdOf, filterOf, layered, type Shown, selectedEvent, type UiState } from '../layers.ts';
-import { hushed } from '../logs/state-logs.ts';
-import { clock } from '../overview/timeline.ts';
-import { isPlayed, isTimeless, type PastIntent, placedAt, refusalOf } from './state-past.ts';
+import {
+  closeTop,
+  eventIdOf,
+  filterOf,
+  type ScreenLayout,
+  selectedEvent,
+  toggleLayer,
+  type UiState,
+} from '../layers.ts';
+import { withoutLogMessage } from '../logs/state-logs.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
+import {
+  canControlPlayback,
+  isHistoryLayerOnTop,
+  type PastIntent,
+  refusalOf,
+  withDisplayedTime,
+} from './state-past.ts';
 
 /** Browses the stack's history, replays recordings and makes new ones. */
 export const pastFeature: Feature = {
   keys: {
-    step: { there: ({ travel }) => travel, enabled: ({ travel, layers }) => travel && isTimeless(layers) },
+    step: { there: ({ travel }) => travel, enabled: ({ travel, layers }) => travel && isHistoryLayerOnTop(layers) },
     go: { there: ({ travel }) => travel, enabled: ({ travel, layers }) => travel && layers.at(-1)?.kind === 'events' },
     now: {
       there: ({ travel }) => travel,
       enabled: (state) => state.past !== null && !state.typing && filterOf(state) === '',
     },
-    play: { there: ({ replay }) => replay, enabled: isPlayed },
-    speed: { there: ({ replay }) => replay, enabled: isPlayed },
+    play: { there: ({ replay }) => replay, enabled: canControlPlayback },
+    speed: { there: ({ replay }) => replay, enabled: canControlPlayback },
     report: {
       there: ({ reports }) => reports,
-      enabled: ({ reports, layers }) => reports && (isTimeless(layers) || layers.at(-1)?.kind === 'drill'),
+      enabled: ({ reports, layers }) => reports && (isHistoryLayerOnTop(layers) || layers.at(-1)?.kind === 'drill'),
     },
     record: { there: ({ records, replay }) => records || replay },
   },
   hands: ({ means: { travel, recording }, redraw, ...screen }) => {
     const { state, change, shown } = screen;
     const { perform } = pastEffects({ travel, recording, ...screen });
-    const trouble = (text: string): void => change(noted(state(), text, true));
+    const showError = (text: string): void => change(withNote(state(), text, true));
     return {
       perform: (intent) => perform(intent, shown()),
-      adjust: (_, after) => placedAt(after, pastOf(travel)),
+      adjust: (_, after) => withDisplayedTime(after, pastTimeOf(travel)),
       // Called when recording starts or stops. It stops by itself only on an error.
       begin: () =>
-        recording?.subscribe((why) => {
-          if (why !== null) trouble(why);
+        recording?.subscribe((reason) => {
+          if (reason !== null) showError(reason);
           redraw();
         }),
       useFrame() {
-        const tell = useEffectEvent(trouble);
-        const wrong = travel?.play?.trouble ?? null;
+        const onError = useEffectEvent(showError);
+        const playbackError = travel?.play?.trouble ?? null;
         useEffect(() => {
-          if (wrong !== null) tell(wrong.text);
-        }, [wrong]);
+          if (playbackError !== null) onError(playbackError.text);
+        }, [playbackError]);
       },
     };
   },
 };
 
-type Surroundings = {
-  readonly travel: Travel | null;
-  readonly recording: Recording | null;
+type PastEffectsContext = {
+  readonly travel: TimeTravel | null;
+  readonly recording: RecordingControls | null;
   /** Returns the displayed view. */
-  readonly view: () => View | null;
+  readonly view: () => StackView | null;
   readonly state: () => UiState;
   readonly change: (next: UiState) => void;
   readonly env: Readonly<Record<string, string | undefined>>;
 };
 
 /** Returns the displayed time in a live stack's history. Null in the live view and during a replay. */
-export const pastOf = (travel: Travel | null): number | null =>
+export const pastTimeOf = (travel: TimeTravel | null): number | null =>
   travel === null || travel.play !== null ? null : travel.position().at;
 
 /** Returns the playback state for drawing, or null if no recording is being replayed. */
-export function playOf(travel: Travel | null): PlayModel | null {
+export function playbackOf(travel: TimeTravel | null): PlayModel | null {
   const play = travel?.play ?? null;
   return travel === null || play === null ? null : { name: play.name, speed: play.speed, ...travel.position() };
 }
 
 /** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
-function pastEffects({ travel, recording, view, state, change, env }: Surroundings) {
-  const say = (text: string): void => change(noted(hushed(state()), text));
+function pastEffects({ travel, recording, view, state, change, env }: PastEffectsContext) {
+  const showNote = (text: string): void => change(withNote(withoutLogMessage(state()), text));
 
   /** Moves in time and updates the state. If the position did not change, shows the message `none`. */
-  const move = (known: Travel, by: () => void, none: string): void => {
-    const before = known.position();
+  const move = (service: TimeTravel, by: () => void, none: string): void => {
+    const before = service.position();
     by();
-    const after = known.position();
-    const next = placedAt(unnoted(hushed(state())), pastOf(known));
-    change(hasMoved(before, after) ? next : noted(next, none));
+    const after = service.position();
+    const next = withDisplayedTime(withoutNote(withoutLogMessage(state())), pastTimeOf(service));
+    change(hasMoved(before, after) ? next : withNote(next, none));
   };
 
   /** Whether an event or incident predates the retained history. It is listed, but cannot be navigated to. */
-  const isTold = (known: Travel, to: 'second' | 'event' | 'incident'): boolean => {
-    const first = known.position().range?.from ?? Number.NEGATIVE_INFINITY;
+  const hasEntryBeforeHistory = (service: TimeTravel, to: 'second' | 'event' | 'incident'): boolean => {
+    const first = service.position().range?.from ?? Number.NEGATIVE_INFINITY;
     const { events = [], incidents = [] } = view() ?? {};
     return to === 'event' ? events.some(({ at }) => at < first) : incidents.some(({ from }) => from < first);
   };
 
-  const step = (known: Travel, { to, by }: Extract<PastIntent, { ui: 'step' }>): void => {
+  const step = (service: TimeTravel, { to, by }: Extract<PastIntent, { ui: 'step' }>): void => {
     const held = state().holding ? view() : null;
     move(
-      known,
+      service,
       () => {
         // If the screen is held, step from the held moment.
-        if (held !== null) known.goTo(held.snapshot.at);
-        known.step(to, by);
+        if (held !== null) service.goTo(held.snapshot.at);
+        service.step(to, by);
       },
-      by === -1 && isTold(known, to) ? beginsText(known) : nothingThere(known, to, by),
+      by === -1 && hasEntryBeforeHistory(service, to)
+        ? historyStartMessage(service)
+        : cannotStepMessage(service, to, by),
     );
   };
 
-  const go = (known: Travel, shown: Shown): void => {
+  const go = (service: TimeTravel, shown: ScreenLayout): void => {
     const key = selectedEvent(state(), shown.keys);
     const event = view()?.events.find(({ id }) => key !== undefined && String(id) === eventIdOf(key));
     if (event === undefined) return;
-    const moment = seenFrom(event);
-    const first = known.position().range?.from ?? null;
+    const moment = eventObservedAt(event);
+    const first = service.position().range?.from ?? null;
     if (first === null || moment < first) {
-      say(beginsText(known));
+      showNote(historyStartMessage(service));
       return;
     }
-    known.goTo(moment);
-    const next = placedAt(unnoted(closeTop(state())), pastOf(known));
+    service.goTo(moment);
+    const next = withDisplayedTime(withoutNote(closeTop(state())), pastTimeOf(service));
     change({ ...next, selected: { ...next.selected, timeline: String(event.id) } });
   };
 
   const play = (by: () => void): void => {
     by();
-    change(unnoted(hushed(state())));
+    change(withoutNote(withoutLogMessage(state())));
   };
 
-  const record = async (known: Recording): Promise<void> => {
-    const now = known.state();
+  const record = async (service: RecordingControls): Promise<void> => {
+    const now = service.state();
     try {
-      if (now === null) say(`recording to ${shortPath(await known.start(), env.HOME)}: R ends it`);
+      if (now === null) showNote(`recording to ${shortPath(await service.start(), env.HOME)}: R ends it`);
       else {
-        await known.stop();
-        say(`recorded to ${shortPath(now.path, env.HOME)}: \`paws-top replay\` plays it`);
+        await service.stop();
+        showNote(`recorded to ${shortPath(now.path, env.HOME)}: \`paws-top replay\` plays it`);
       }
     } catch (error) {
-      say(toProblem(error).message);
+      showNote(toProblem(error).message);
     }
   };
 
   return {
     /** Returns true if the intent was handled. */
-    perform(intent: Intent, shown: Shown): boolean {
-      const why = refusalOf(state(), intent);
-      if (why !== null) {
-        say(why);
+    perform(intent: Intent, shown: ScreenLayout): boolean {
+      const reason = refusalOf(state(), intent);
+      if (reason !== null) {
+        showNote(reason);
         return true;
       }
       if (intent.ui === 'record' && recording !== null) void record(recording);
@@ -151,7 +167,7 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
       else if (intent.ui === 'step') step(travel, intent);
       else if (intent.ui === 'go') go(travel, shown);
       else if (intent.ui === 'play') play(() => travel.play?.toggle());
-      else if (intent.ui === 'report') change(reportPressed(unnoted(hushed(state()))));
+      else if (intent.ui === 'report') change(reportPressed(withoutNote(withoutLogMessage(state()))));
       else if (intent.ui === 'speed') play(() => travel.play?.faster(intent.by));
       // Viewing the past is like holding the screen, so the hold key returns to the live view.
       else if (intent.ui === 'now' || (intent.ui === 'hold' && state().past !== null)) move(travel, travel.toNow, '');
@@ -163,25 +179,25 @@ function pastEffects({ travel, recording, view, state, change, env }: Surroundin
 
 /** Toggles the drill report. */
 const reportPressed = (state: UiState): UiState =>
-  state.layers.at(-1)?.kind === 'drill' ? closeTop(state) : layered(state, { kind: 'drill', top: null });
+  state.layers.at(-1)?.kind === 'drill' ? closeTop(state) : toggleLayer(state, { kind: 'drill', top: null });
 
 /** Abbreviates the home directory in a path to `~`, as a shell does. */
 const shortPath = (path: string, home: string | undefined): string =>
   home !== undefined && path.startsWith(`${home}/`) ? `~${path.slice(home.length)}` : path;
 
-function hasMoved(before: Position, after: Position): boolean {
+function hasMoved(before: TimePosition, after: TimePosition): boolean {
   return before.moves !== after.moves || (!after.moves && before.at !== after.at);
 }
 
-function nothingThere(travel: Travel, to: 'second' | 'event' | 'incident', by: 1 | -1): string {
+function cannotStepMessage(travel: TimeTravel, to: 'second' | 'event' | 'incident', by: 1 | -1): string {
   const recorded = travel.play !== null;
   if (to !== 'second') return `there is no ${to} ${by === 1 ? 'after' : 'before'} this`;
-  if (by === -1) return beginsText(travel);
+  if (by === -1) return historyStartMessage(travel);
   return recorded ? 'the recording ends here' : 'this is now';
 }
 
-function beginsText(travel: Travel): string {
+function historyStartMessage(travel: TimeTravel): string {
   const first = travel.position().range?.from ?? null;
   if (first === null) return 'nothing is kept of the past';
-  return `${travel.play === null ? 'what is kept' : 'the recording'} begins at ${clock(first)}`;
+  return `${travel.play === null ? 'what is kept' : 'the recording'} begins at ${formatTimeOfDay(first)}`;
 }

@@ -1,16 +1,16 @@
 import { toProblem } from '../../base/errors.ts';
 import type { Intent } from '../../keys/types.ts';
-import type { SessionsSeen, SessionView } from '../../systems/kit/sessions.ts';
-import { noted } from '../connections/state-connections.ts';
+import type { SessionsState, SessionView } from '../../systems/kit/sessions.ts';
+import { withNote } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';
-import { layered, replaceTop, type UiState } from '../layers.ts';
+import { replaceTop, toggleLayer, type UiState } from '../layers.ts';
 
-export const views: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
+export const sessionViews: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
 const manyRows = 100;
 const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
 
 /** The sessions list. `session` is the key of the selected row, or null for the first. */
-export type ListLayer = {
+export type SessionListLayer = {
   readonly kind: 'sessions';
   readonly view: SessionView;
   readonly only: (typeof subsets)[number];
@@ -19,10 +19,10 @@ export type ListLayer = {
 };
 
 /** The details of one row as of when it was opened, plus the full query and plan fetched since. */
-export type RowLayer = {
+export type SessionDetailLayer = {
   readonly kind: 'session';
   readonly view: SessionView;
-  readonly seen: SessionsSeen;
+  readonly seen: SessionsState;
   readonly key: string;
   readonly more: { readonly query?: string; readonly plan?: string };
   readonly top: number;
@@ -32,12 +32,12 @@ export type SessionIntent =
   | { readonly ui: 'sessions' | 'session-open' | 'session-only' | 'session-explain' }
   | { readonly ui: 'session-view'; readonly by: 1 | -1 };
 
-const listOf = ({ layers }: UiState): ListLayer | undefined => layers.find((layer) => layer.kind === 'sessions');
+const listOf = ({ layers }: UiState): SessionListLayer | undefined => layers.find((layer) => layer.kind === 'sessions');
 const there = ({ sessions }: UiState): boolean => sessions;
-const isListed = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'sessions';
-const after = <T>(all: readonly T[], one: T, by: number): T => all.at((all.indexOf(one) + by) % all.length) ?? one;
+const isListOnTop = ({ layers }: UiState): boolean => layers.at(-1)?.kind === 'sessions';
+const cycle = <T>(all: readonly T[], one: T, by: number): T => all.at((all.indexOf(one) + by) % all.length) ?? one;
 
-function changed(state: UiState, change: (layer: ListLayer) => Partial<ListLayer>): UiState {
+function updateListLayer(state: UiState, change: (layer: SessionListLayer) => Partial<SessionListLayer>): UiState {
   const top = state.layers.at(-1);
   return top?.kind === 'sessions' ? replaceTop(state, { ...top, ...change(top) }) : state;
 }
@@ -47,24 +47,25 @@ export const sessionsFeature: Feature = {
   keys: {
     sessions: {
       there,
-      reduce: (state) => layered(state, { kind: 'sessions', view: 'sessions', only: 'all', session: null, filter: '' }),
+      reduce: (state) =>
+        toggleLayer(state, { kind: 'sessions', view: 'sessions', only: 'all', session: null, filter: '' }),
     },
     'session-view': {
       there,
-      enabled: isListed,
+      enabled: isListOnTop,
       reduce: (state, { by }) =>
-        changed({ ...state, holding: false }, ({ view }) => ({
-          view: after(views, view, by),
+        updateListLayer({ ...state, holding: false }, ({ view }) => ({
+          view: cycle(sessionViews, view, by),
           session: null,
           filter: '',
         })),
     },
     'session-only': {
       there,
-      enabled: (state) => isListed(state) && listOf(state)?.view === 'sessions',
-      reduce: (state) => changed(state, ({ only }) => ({ only: after(subsets, only, 1) })),
+      enabled: (state) => isListOnTop(state) && listOf(state)?.view === 'sessions',
+      reduce: (state) => updateListLayer(state, ({ only }) => ({ only: cycle(subsets, only, 1) })),
     },
-    'session-open': { there, enabled: isListed },
+    'session-open': { there, enabled: isListOnTop },
     'session-explain': { there, enabled: (state) => listOf(state)?.view === 'sessions' },
   },
   scopes: {
@@ -75,7 +76,7 @@ export const sessionsFeature: Feature = {
     let watched: { readonly view: SessionView; readonly leave: () => void } | null = null;
 
     /** Returns the open row, or else the selected one. */
-    function meant(): RowLayer | null {
+    function targetRow(): SessionDetailLayer | null {
       const top = state().layers.at(-1);
       if (top?.kind !== 'sessions') return top?.kind === 'session' ? top : null;
       const { keys } = shown();
@@ -85,9 +86,9 @@ export const sessionsFeature: Feature = {
         ? null
         : { kind: 'session', view: top.view, seen, key, more: {}, top: 0 };
     }
-    const sessionOf = ({ seen, key }: RowLayer) => seen.rows.find((row) => row.key === key);
+    const sessionOf = ({ seen, key }: SessionDetailLayer) => seen.rows.find((row) => row.key === key);
 
-    function add({ seen, key }: RowLayer, more: RowLayer['more']): void {
+    function add({ seen, key }: SessionDetailLayer, more: SessionDetailLayer['more']): void {
       const layers = state().layers.map((layer) =>
         layer.kind === 'session' && layer.seen === seen && layer.key === key
           ? { ...layer, more: { ...layer.more, ...more } }
@@ -96,30 +97,30 @@ export const sessionsFeature: Feature = {
       change({ ...state(), layers });
     }
 
-    function open(layer: RowLayer, explains: boolean): void {
+    function open(layer: SessionDetailLayer, explains: boolean): void {
       const row = sessionOf(layer);
-      if (isListed(state())) change(layered(state(), layer));
+      if (isListOnTop(state())) change(toggleLayer(state(), layer));
       if (row === undefined || sessions === null) return;
-      const why = (error: unknown): string => toProblem(error).message;
+      const messageOf = (error: unknown): string => toProblem(error).message;
       if (layer.more.query === undefined) {
         void sessions
           .whole(row)
-          .catch((error: unknown) => `${row.query}\n… ${why(error)}`)
+          .catch((error: unknown) => `${row.query}\n… ${messageOf(error)}`)
           .then((query) => add(layer, { query }));
       }
       if (!explains) return;
       add(layer, { plan: 'asking …' });
       void sessions
         .explain(row)
-        .catch((error: unknown) => `none: ${why(error)}`)
+        .catch((error: unknown) => `none: ${messageOf(error)}`)
         .then((plan) => add(layer, { plan }));
     }
 
-    function end(layer: RowLayer): Intent | true {
+    function end(layer: SessionDetailLayer): Intent | true {
       const row = sessionOf(layer);
       const action = `${row?.system}.end-session`;
       if (row === undefined || !actions?.list().some(({ id }) => id === action)) {
-        change(noted(state(), 'only a session of a database can be ended', false));
+        change(withNote(state(), 'only a session of a database can be ended', false));
         return true;
       }
       const { system, member, id } = row;
@@ -136,8 +137,9 @@ export const sessionsFeature: Feature = {
 
     return {
       perform({ ui }): Intent | boolean {
-        if (ui !== 'session-open' && ui !== 'session-explain' && !(ui === 'actions' && isListed(state()))) return false;
-        const layer = meant();
+        if (ui !== 'session-open' && ui !== 'session-explain' && !(ui === 'actions' && isListOnTop(state())))
+          return false;
+        const layer = targetRow();
         if (layer === null) return true;
         if (ui === 'actions') return end(layer);
         open(layer, ui === 'session-explain');

@@ -1,100 +1,117 @@
-import type { At, From, SessionsSeen } from '../../systems/kit/sessions.ts';
-import { filterFor, keep } from '../../text/filter.ts';
-import { type Column, type Section, type Sort, section } from '../../text/table.ts';
-import type { ListLayer, RowLayer } from './feature.ts';
+import type { RowClient, RowMember, SessionsState } from '../../systems/kit/sessions.ts';
+import { applyFilter, filterFor } from '../../text/filter.ts';
+import { type Column, createTableSection, type Sort, type TableSection } from '../../text/table.ts';
+import type { SessionDetailLayer, SessionListLayer } from './feature.ts';
 
 /** The details of one row. Facts with empty text are not shown. */
-export type About = {
+export type RowDetails = {
   readonly title: readonly string[];
   readonly facts: readonly (readonly [name: string, text: string])[];
 };
 
-type Asked = Pick<ListLayer, 'only' | 'filter'> & { readonly sort: Sort | undefined };
+type TableOptions = Pick<SessionListLayer, 'only' | 'filter'> & { readonly sort: Sort | undefined };
 
 /** One tab of the sessions screen, independent of its row type. */
-export type Listing = {
+export type SessionListing = {
   readonly title: string;
   readonly empty: string;
   /** Returns the summary shown after the title. */
-  told(seen: SessionsSeen, isHeld: boolean): readonly string[];
-  table(seen: SessionsSeen, asked: Asked): Section;
-  about(seen: SessionsSeen, key: string | undefined, more?: RowLayer['more']): About | null;
+  told(response: SessionsState, isHeld: boolean): readonly string[];
+  table(response: SessionsState, options: TableOptions): TableSection;
+  about(response: SessionsState, key: string | undefined, more?: SessionDetailLayer['more']): RowDetails | null;
 };
 
-type Parts<Row> = Pick<Listing, 'title' | 'empty'> & {
-  readonly told?: Listing['told'];
+type ListingDefinition<Row> = Pick<SessionListing, 'title' | 'empty'> & {
+  readonly told?: SessionListing['told'];
   readonly columns: readonly Column<Row>[];
-  readonly rows: (seen: SessionsSeen) => readonly Row[];
-  readonly shown?: (rows: readonly Row[], asked: Asked) => readonly Row[];
+  readonly rows: (response: SessionsState) => readonly Row[];
+  readonly shown?: (rows: readonly Row[], options: TableOptions) => readonly Row[];
   readonly dim?: (row: Row) => boolean;
   /** Returns the texts that the filter searches. */
   readonly words: (row: Row) => readonly string[];
-  readonly about: (row: Row, seen: SessionsSeen, more: RowLayer['more']) => About;
+  readonly about: (row: Row, response: SessionsState, more: SessionDetailLayer['more']) => RowDetails;
 };
 
-export function listing<Row extends At>(parts: Parts<Row>): Listing {
+export function createListing<Row extends RowMember>(parts: ListingDefinition<Row>): SessionListing {
   const { title, empty, columns, rows, words, shown = (all) => all, dim = () => false } = parts;
   // Cache the table per response instead of rebuilding it for each frame.
-  const made = new WeakMap<SessionsSeen, { readonly key: string; readonly table: Section }>();
+  const tableCache = new WeakMap<SessionsState, { readonly key: string; readonly table: TableSection }>();
   return {
     title,
     empty,
-    told: parts.told ?? ((seen) => [String(rows(seen).length)]),
-    table(seen, asked) {
-      const key = JSON.stringify(asked);
-      const known = made.get(seen);
-      if (known?.key === key) return known.table;
-      const kept = keep(filterFor(asked.filter), shown(rows(seen), asked), (row) =>
+    told: parts.told ?? ((response) => [String(rows(response).length)]),
+    table(response, options) {
+      const key = JSON.stringify(options);
+      const cached = tableCache.get(response);
+      if (cached?.key === key) return cached.table;
+      const kept = applyFilter(filterFor(options.filter), shown(rows(response), options), (row) =>
         [row.member, ...words(row)].join(' '),
       );
-      const table = section({ columns, rows: kept, key: (row) => row.key, trouble: () => null, sort: asked.sort, dim });
-      made.set(seen, { key, table });
+      const table = createTableSection({
+        columns,
+        rows: kept,
+        key: (row) => row.key,
+        trouble: () => null,
+        sort: options.sort,
+        dim,
+      });
+      tableCache.set(response, { key, table });
       return table;
     },
-    about(seen, key, more = {}) {
-      const row = rows(seen).find((one) => one.key === key);
-      return row === undefined ? null : parts.about(row, seen, more);
+    about(response, key, more = {}) {
+      const row = rows(response).find((one) => one.key === key);
+      return row === undefined ? null : parts.about(row, response, more);
     },
   };
 }
 
 /** A column as wide as its longest text, up to `max`. `stays` is the column's `keep` priority. */
-export const nameColumn = <Row>(title: string, stays: number, max: number, of: (row: Row) => string): Column<Row> => ({
+export const nameColumn = <Row>(
+  title: string,
+  keepPriority: number,
+  max: number,
+  getValue: (row: Row) => string,
+): Column<Row> => ({
   id: title,
   title,
   kind: 'identity',
   width: title.length + 1,
   grows: { by: 'content', max },
-  keep: stays,
-  cell: of,
-  sort: of,
+  keep: keepPriority,
+  cell: getValue,
+  sort: getValue,
 });
 
 /** A column that takes the remaining width. */
-export const textColumn = <Row>(title: string, stays: number, of: (row: Row) => string): Column<Row> => ({
-  ...nameColumn(title, stays, 0, (row: Row) => of(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
+export const textColumn = <Row>(title: string, keepPriority: number, getValue: (row: Row) => string): Column<Row> => ({
+  ...nameColumn(title, keepPriority, 0, (row: Row) => getValue(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,
   grows: { by: 'room', max: 300 },
 });
 
-export const figureColumn = <Row>(
+export const numberColumn = <Row>(
   title: string,
-  stays: number,
+  keepPriority: number,
   width: number,
-  of: (row: Row) => number | null,
+  getValue: (row: Row) => number | null,
   write: (value: number) => string,
 ): Column<Row> => ({
   id: title,
   title,
   kind: 'figure',
   width,
-  keep: stays,
-  sort: of,
+  keep: keepPriority,
+  sort: getValue,
   cell(row) {
-    const value = of(row);
+    const value = getValue(row);
     return value === null ? '' : write(value);
   },
 });
 
-export const memberColumn = nameColumn<At>('MEMBER', 5, 16, ({ member, leads }) => `${member}${leads ? ' ★' : ''}`);
-export const clientColumn = nameColumn<From>('CLIENT', 7, 24, ({ client }) => client);
+export const memberColumn = nameColumn<RowMember>(
+  'MEMBER',
+  5,
+  16,
+  ({ member, leads }) => `${member}${leads ? ' ★' : ''}`,
+);
+export const clientColumn = nameColumn<RowClient>('CLIENT', 7, 24, ({ client }) => client);

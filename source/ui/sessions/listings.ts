@@ -1,32 +1,40 @@
 import { age, bytes, count, elapsed, list, plural, rate } from '../../base/format.ts';
 import {
-  type At,
-  type From,
-  keyOf,
+  type BlockingTreeSession,
+  type ClientConnectionGroup,
   type LargeKey,
-  type PlacedSession,
-  type Refusal,
+  type RefusalCounter,
+  type RowClient,
+  type RowMember,
   type SessionView,
-  type Slow,
-  type Talk,
+  type SlowCommand,
+  sessionKeyOf,
 } from '../../systems/kit/sessions.ts';
 import { span } from '../../text/spans.ts';
-import { clean } from '../../text/text.ts';
-import { clock } from '../overview/timeline.ts';
-import type { ListLayer } from './feature.ts';
-import { clientColumn, figureColumn, type Listing, listing, memberColumn, nameColumn, textColumn } from './listing.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { formatTimeOfDay } from '../overview/timeline.ts';
+import type { SessionListLayer } from './feature.ts';
+import {
+  clientColumn,
+  createListing,
+  memberColumn,
+  nameColumn,
+  numberColumn,
+  type SessionListing,
+  textColumn,
+} from './listing.ts';
 
-const called = (application: string): string => (application === '' ? '' : `, as "${application}"`);
-const stateOf = ({ state, waits }: PlacedSession): string => waits ?? state.replace('idle in', 'in');
+const applicationSuffix = (application: string): string => (application === '' ? '' : `, as "${application}"`);
+const stateOf = ({ state, waits }: BlockingTreeSession): string => waits ?? state.replace('idle in', 'in');
 
-const subsets: Readonly<Record<ListLayer['only'], (row: PlacedSession) => boolean>> = {
+const subsets: Readonly<Record<SessionListLayer['only'], (row: BlockingTreeSession) => boolean>> = {
   all: () => true,
   running: ({ state }) => state !== 'idle',
   waiting: ({ waits }) => waits !== null,
   blocking: ({ holdsUp }) => holdsUp > 0,
 };
 
-const sessions = listing<PlacedSession>({
+const sessions = createListing<BlockingTreeSession>({
   title: 'Sessions',
   empty: 'nobody is connected',
   rows: ({ rows }) => rows,
@@ -41,7 +49,7 @@ const sessions = listing<PlacedSession>({
   },
   columns: [
     {
-      ...nameColumn<PlacedSession>('SESSION', 9, 16, ({ id, depth }) =>
+      ...nameColumn<BlockingTreeSession>('SESSION', 9, 16, ({ id, depth }) =>
         depth === 0 ? id : `${'  '.repeat(Math.min(depth, 5) - 1)}└ ${id}`,
       ),
       sort: () => 0, // sorting by this column restores the blocking tree
@@ -51,20 +59,20 @@ const sessions = listing<PlacedSession>({
     {
       ...nameColumn('STATE', 8, 20, stateOf),
       width: 14,
-      cell: (row) => span(clean(stateOf(row)), row.blockedBy.length > 0 ? 'strong' : 'plain'),
+      cell: (row) => span(sanitizeText(stateOf(row)), row.blockedBy.length > 0 ? 'strong' : 'plain'),
     },
-    { ...textColumn<PlacedSession>('QUERY', 4, ({ query }) => query), width: 12 },
-    figureColumn('HOLDS UP', 6, 8, ({ holdsUp }) => holdsUp || null, String),
-    figureColumn('XACT', 2, 4, ({ transactionMs = null }) => transactionMs, age),
-    figureColumn('FOR', 6, 4, ({ sinceMs }) => sinceMs, age),
+    { ...textColumn<BlockingTreeSession>('QUERY', 4, ({ query }) => query), width: 12 },
+    numberColumn('HOLDS UP', 6, 8, ({ holdsUp }) => holdsUp || null, String),
+    numberColumn('XACT', 2, 4, ({ transactionMs = null }) => transactionMs, age),
+    numberColumn('FOR', 6, 4, ({ sinceMs }) => sinceMs, age),
   ],
   dim: ({ state, holdsUp }) => state === 'idle' && holdsUp === 0,
   words: (row) => [row.id, row.client, row.user, row.database, row.application, row.state, row.waits ?? '', row.query],
   about(row, { rows }, { query = row.query, plan = '' }) {
     const { client, user, database, application, state, sinceMs, ageMs, transactionMs, waits, blockedBy, holdsUp } =
       row;
-    const inTheWay = blockedBy.map((id) => {
-      const wanted = keyOf(row, id);
+    const blockers = blockedBy.map((id) => {
+      const wanted = sessionKeyOf(row, id);
       const other = rows.find(({ key }) => key === wanted);
       // PostgreSQL reports pid 0 for a prepared transaction, because no session holds it.
       if (other === undefined) return id === '0' ? 'a prepared transaction' : id;
@@ -73,9 +81,9 @@ const sessions = listing<PlacedSession>({
     return {
       title: [row.member, `session ${row.id}`],
       facts: [
-        ['client', `${client}: ${user === '' ? 'nobody' : user} in ${database}${called(application)}`],
+        ['client', `${client}: ${user === '' ? 'nobody' : user} in ${database}${applicationSuffix(application)}`],
         ['state', `${state} for ${elapsed(sinceMs)}${waits === null ? '' : `, waits: ${waits}`}`],
-        ['held by', list(inTheWay)],
+        ['held by', list(blockers)],
         ['holds up', holdsUp === 0 ? '' : plural(holdsUp, 'session')],
         ['plan', plan],
         [state === 'active' ? 'query' : 'last query', query],
@@ -88,7 +96,7 @@ const sessions = listing<PlacedSession>({
   },
 });
 
-const clients = listing<Talk>({
+const clients = createListing<ClientConnectionGroup>({
   title: 'Clients',
   empty: 'nobody is connected',
   rows: ({ talks = [] }) => talks,
@@ -97,14 +105,14 @@ const clients = listing<Talk>({
     { ...memberColumn, keep: 7, cell: (row, room) => `→ ${memberColumn.cell(row, room)}` },
     nameColumn('ROLE', 5, 14, ({ role }) => role),
     textColumn('STATE', 3, ({ states }) => states.join(', ')),
-    figureColumn('CONN', 6, 5, ({ connections }) => connections, count),
-    figureColumn('AGE', 4, 4, ({ ageMs }) => ageMs, age),
+    numberColumn('CONN', 6, 5, ({ connections }) => connections, count),
+    numberColumn('AGE', 4, 4, ({ ageMs }) => ageMs, age),
   ],
   words: ({ client, role, states, applications }) => [client, role, ...states, ...applications],
   about: ({ client, member, role, connections, states, applications, ageMs }) => ({
     title: [client, member],
     facts: [
-      ['client', `${client}${called(list(applications))}`],
+      ['client', `${client}${applicationSuffix(list(applications))}`],
       ['has', `${plural(connections, 'connection')} to ${member} (${role})`],
       ['state', states.join(', ')],
       ['oldest', ageMs === null ? '' : elapsed(ageMs)],
@@ -112,44 +120,44 @@ const clients = listing<Talk>({
   }),
 });
 
-const slow = listing<Slow & At & From>({
+const slow = createListing<SlowCommand & RowMember & RowClient>({
   title: 'Slow log',
   empty: 'no Redis has a slow command in its log',
-  rows: (seen) => seen.slow ?? [],
+  rows: (response) => response.slow ?? [],
   columns: [
     memberColumn,
     { ...clientColumn, keep: 3 },
     textColumn('COMMAND', 9, ({ command }) => command),
-    figureColumn(
+    numberColumn(
       'TOOK',
       8,
       9,
       ({ tookMs }) => tookMs,
       (ms) => `${rate(ms)} ms`,
     ),
-    figureColumn('AT', 4, 8, ({ at }) => at, clock),
+    numberColumn('AT', 4, 8, ({ at }) => at, formatTimeOfDay),
   ],
   words: ({ client, application, command }) => [client, application, command],
   about: ({ member, id, client, application, tookMs, at, command }) => ({
     title: [member, `entry ${id}`],
     facts: [
-      ['client', `${client}${called(application)}`],
-      ['took', `${rate(tookMs)} ms, on ${new Date(at).toDateString()} at ${clock(at)}`],
+      ['client', `${client}${applicationSuffix(application)}`],
+      ['took', `${rate(tookMs)} ms, on ${new Date(at).toDateString()} at ${formatTimeOfDay(at)}`],
       ['command', command],
     ],
   }),
 });
 
-const refusals = listing<Refusal & At>({
+const refusals = createListing<RefusalCounter & RowMember>({
   title: 'Refusals',
   empty: 'no Redis has refused or evicted anything',
-  rows: (seen) => seen.refusals ?? [],
+  rows: (response) => response.refusals ?? [],
   columns: [
     memberColumn,
     nameColumn('WHAT', 9, 16, ({ id }) => id),
     textColumn('WHY', 3, ({ why }) => why),
-    figureColumn('NEW', 4, 7, ({ added }) => added || null, count),
-    figureColumn('COUNT', 8, 11, (row) => row.count, count),
+    numberColumn('NEW', 4, 7, ({ added }) => added || null, count),
+    numberColumn('COUNT', 8, 11, (row) => row.count, count),
   ],
   words: ({ id, why }) => [id, why],
   about: (row) => ({
@@ -161,10 +169,10 @@ const refusals = listing<Refusal & At>({
   }),
 });
 
-const keys = listing<LargeKey & At>({
+const keys = createListing<LargeKey & RowMember>({
   title: 'Largest keys',
   empty: 'no Redis master has a key',
-  rows: (seen) => seen.keys ?? [],
+  rows: (response) => response.keys ?? [],
   told({ scans = [], unread }, isHeld) {
     const sum = (of: 'scanned' | 'total'): string => count(scans.reduce((all, scan) => all + scan[of], 0));
     if (scans.every(({ done }) => done)) return [`of ${unread.length === 0 ? 'all ' : ''}${sum('scanned')}`];
@@ -175,7 +183,7 @@ const keys = listing<LargeKey & At>({
     nameColumn('DB', 3, 5, ({ database }) => database),
     nameColumn('TYPE', 4, 10, ({ type }) => type),
     textColumn('KEY', 9, ({ name }) => name),
-    figureColumn('SIZE', 8, 5, (row) => row.bytes, bytes),
+    numberColumn('SIZE', 8, 5, (row) => row.bytes, bytes),
   ],
   words: ({ database, type, name }) => [database, type, name],
   about: (row) => ({
@@ -187,4 +195,10 @@ const keys = listing<LargeKey & At>({
   }),
 });
 
-export const listings: Readonly<Record<SessionView, Listing>> = { sessions, clients, slow, refusals, keys };
+export const sessionListings: Readonly<Record<SessionView, SessionListing>> = {
+  sessions,
+  clients,
+  slow,
+  refusals,
+  keys,
+};

@@ -1,41 +1,47 @@
-import { insideOf } from '../../text/box.ts';
+import { frameInnerSize } from '../../text/box.ts';
 import { paintLine, type Spans, span } from '../../text/spans.ts';
-import { clean, fill, wrap } from '../../text/text.ts';
-import { chooser } from '../frame/chooser.ts';
-import type { Body, Drawn, Model } from '../frame/screen.ts';
-import { scrolled } from '../frame/scroll.ts';
+import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
+import { drawListWithDetails } from '../frame/chooser.ts';
+import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
+import { drawScrollable } from '../frame/scroll.ts';
 import { frameFor } from '../overview/layout.ts';
-import { type ListLayer, type RowLayer, views } from './feature.ts';
-import type { About } from './listing.ts';
-import { listings } from './listings.ts';
+import { type SessionDetailLayer, type SessionListLayer, sessionViews } from './feature.ts';
+import type { RowDetails } from './listing.ts';
+import { sessionListings } from './listings.ts';
 
 const titleOf = ([first = '', ...rest]: readonly string[]): Spans => [
-  span(clean(first), 'strong'),
-  ...rest.flatMap((text) => [span(' ── ', 'faint'), span(clean(text))]),
+  span(sanitizeText(first), 'strong'),
+  ...rest.flatMap((text) => [span(' ── ', 'faint'), span(sanitizeText(text))]),
 ];
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
-export function sessionsScreen({ view, only, filter, session }: ListLayer, model: Model, body: Body): Drawn {
+export function sessionsScreen(
+  { view, only, filter, session }: SessionListLayer,
+  model: ScreenModel,
+  body: ScreenArea,
+): RenderedScreen {
   const { sessions = null, state, theme } = model;
-  const listing = listings[view];
+  const listing = sessionListings[view];
   const seen = sessions ?? { rows: [], unread: [] };
   const table = listing.table(seen, { only, filter, sort: state.sorts[view] });
   const picked = table.keys.find((key) => key === session) ?? table.keys[0];
   const subset = view === 'sessions' && only !== 'all' ? [`only ${only}`] : [];
   const title = [
     ...titleOf([listing.title, ...(sessions === null ? [] : listing.told(seen, state.holding)), ...subset]),
-    ...seen.unread.flatMap((text) => [span(' ── ', 'faint'), span('? ', 'warning'), span(clean(text))]),
+    ...seen.unread.flatMap((text) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))]),
   ];
   const none = seen.unread.length > 0 ? 'nothing from those who answer' : listing.empty;
   const empty = sessions === null ? 'asking …' : filter === '' && subset.length === 0 ? none : 'nothing matches';
   const known = listing.about(seen, picked);
-  const about = known && { title: titleOf(known.title), lines: ({ columns }: Body) => linesOf(known, columns) };
-  const { lines, shown } = chooser({ title, table, picked, filter, empty, about }, model, {
+  const about = known && { title: titleOf(known.title), lines: ({ columns }: ScreenArea) => linesOf(known, columns) };
+  const { lines, shown } = drawListWithDetails({ title, table, picked, filter, empty, about }, model, {
     ...body,
     lines: body.lines - 1,
   });
-  const tabs = views.map((each) =>
-    each === view ? span(`[${listings[each].title}]`, 'strong') : span(` ${listings[each].title} `, 'faint'),
+  const tabs = sessionViews.map((each) =>
+    each === view
+      ? span(`[${sessionListings[each].title}]`, 'strong')
+      : span(` ${sessionListings[each].title} `, 'faint'),
   );
   return {
     lines: [paintLine([span(' '), ...tabs], body.columns, theme), ...lines],
@@ -44,25 +50,32 @@ export function sessionsScreen({ view, only, filter, session }: ListLayer, model
 }
 
 /** Caches the wrapped lines per width, because a query can have a million characters. */
-const wrapped = new WeakMap<RowLayer['more'], { readonly columns: number; readonly lines: readonly Spans[] }>();
+const wrappedLinesCache = new WeakMap<
+  SessionDetailLayer['more'],
+  { readonly columns: number; readonly lines: readonly Spans[] }
+>();
 
 /** Draws the details of one row on the full screen. */
-export function sessionScreen({ view, seen, key, more, top }: RowLayer, model: Model, body: Body): Drawn {
-  const about = listings[view].about(seen, key, more) ?? { title: [], facts: [] };
-  const { columns } = insideOf(frameFor(model), body.columns, body.lines);
-  const known = wrapped.get(more);
+export function sessionScreen(
+  { view, seen, key, more, top }: SessionDetailLayer,
+  model: ScreenModel,
+  body: ScreenArea,
+): RenderedScreen {
+  const about = sessionListings[view].about(seen, key, more) ?? { title: [], facts: [] };
+  const { columns } = frameInnerSize(frameFor(model), body.columns, body.lines);
+  const known = wrappedLinesCache.get(more);
   const lines = known?.columns === columns ? known.lines : linesOf(about, columns);
-  wrapped.set(more, { columns, lines });
-  return scrolled(titleOf(about.title), lines, top, model, body);
+  wrappedLinesCache.set(more, { columns, lines });
+  return drawScrollable(titleOf(about.title), lines, top, model, body);
 }
 
 const nameColumns = 11;
 
-const linesOf = ({ facts }: About, columns: number): readonly Spans[] =>
+const linesOf = ({ facts }: RowDetails, columns: number): readonly Spans[] =>
   facts.flatMap(([name, text]) =>
     (text.match(/.+/g) ?? [])
-      .flatMap((line) => wrapLong(clean(line, Infinity), columns - nameColumns))
-      .map((line, index) => [span(fill(index === 0 ? name : '', nameColumns), 'faint'), span(line)]),
+      .flatMap((line) => wrapLong(sanitizeText(line, Infinity), columns - nameColumns))
+      .map((line, index) => [span(padToWidth(index === 0 ? name : '', nameColumns), 'faint'), span(line)]),
   );
 
 /** Wraps long text in chunks, because `wrap` measures all the remaining text for each line. */

@@ -1,60 +1,60 @@
-import type { Store, View } from '../../monitor/types.ts';
+import type { MonitorStore, StackView } from '../../monitor/types.ts';
 import type { Level } from '../../stack/report.ts';
-import { clean } from '../../text/text.ts';
-import { reasonsOf } from '../frame/header.ts';
+import { sanitizeText } from '../../text/text.ts';
+import { verdictReasonsOf } from '../frame/header.ts';
 import type { Clock } from '../frame/use-view.ts';
-import { passedOn } from '../logs/log-clipboard.ts';
+import { wrapForMultiplexer } from '../logs/log-clipboard.ts';
 
 /** The notification method: the terminal bell, or a desktop notification (iTerm2's OSC 9 or urxvt's OSC 777). */
-export type Notify = 'bell' | 'osc9' | 'osc777';
+export type NotificationMethod = 'bell' | 'osc9' | 'osc777';
 
 type Env = Readonly<Record<string, string | undefined>>;
 
 /** Verdict changes are ignored for this long after startup, while the members' first responses arrive. */
-const settledMs = 3_000;
+const startupGraceMs = 3_000;
 /** Minimum time between notifications, so that a flapping verdict is reported once. */
-const apartMs = 5_000;
-const longest = 120;
+const minIntervalMs = 5_000;
+const maxTextLength = 120;
 
 /**
  * Notifies the terminal of verdict changes until the returned function is called. It notifies immediately but at most
  * every five seconds; a delayed notification reports the verdict at that later time.
  */
-export function openNotices(
-  how: Notify,
-  { store, clock, env, write }: { store: Store; clock: Clock; env: Env; write: (sequence: string) => void },
+export function startVerdictNotifications(
+  method: NotificationMethod,
+  { store, clock, env, write }: { store: MonitorStore; clock: Clock; env: Env; write: (sequence: string) => void },
 ): () => void {
-  let known: Level | null = null;
-  let first: number | null = null;
-  let toldAt = -Infinity;
+  let lastLevel: Level | null = null;
+  let firstViewAt: number | null = null;
+  let notifiedAt = -Infinity;
   let cancel: (() => void) | null = null;
 
-  function look(): void {
+  function check(): void {
     const view = store.get();
     if (view === null || cancel !== null) return;
     const { level } = view.report.verdict;
     const now = clock.now();
-    first ??= now;
-    if (level === known) return;
-    if (known === null || now - first < settledMs) {
-      known = level;
+    firstViewAt ??= now;
+    if (level === lastLevel) return;
+    if (lastLevel === null || now - firstViewAt < startupGraceMs) {
+      lastLevel = level;
       return;
     }
-    const wait = toldAt + apartMs - now;
+    const wait = notifiedAt + minIntervalMs - now;
     if (wait > 0) {
       cancel = clock.after(wait, () => {
         cancel = null;
-        look();
+        check();
       });
       return;
     }
-    known = level;
-    toldAt = now;
-    write(noticeSequence(how, noticeText(view), env));
+    lastLevel = level;
+    notifiedAt = now;
+    write(noticeSequence(method, noticeText(view), env));
   }
 
-  const unsubscribe = store.subscribe(look);
-  look();
+  const unsubscribe = store.subscribe(check);
+  check();
   return () => {
     unsubscribe();
     cancel?.();
@@ -62,16 +62,16 @@ export function openNotices(
 }
 
 /** Builds the notification text, with printable characters only: `paws: degraded: patroni1 is not running`. */
-export function noticeText(view: View): string {
+export function noticeText(view: StackView): string {
   const { stack, verdict } = view.report;
-  const [reason] = reasonsOf(view, view.snapshot.at);
+  const [reason] = verdictReasonsOf(view, view.snapshot.at);
   const why = verdict.level === 'ok' || reason === undefined ? '' : `: ${reason.text}`;
-  return clean(`${stack || 'paws-top'}: ${verdict.level}${why}`, longest);
+  return sanitizeText(`${stack || 'paws-top'}: ${verdict.level}${why}`, maxTextLength);
 }
 
 /** Builds the escape sequence for a notification. Semicolons are replaced in OSC 777, where they end a field. */
-export function noticeSequence(how: Notify, text: string, env: Env): string {
-  if (how === 'bell') return '\x07';
-  if (how === 'osc9') return passedOn(`\x1b]9;${text}\x07`, env);
-  return passedOn(`\x1b]777;notify;paws-top;${text.replaceAll(';', ',')}\x07`, env);
+export function noticeSequence(method: NotificationMethod, text: string, env: Env): string {
+  if (method === 'bell') return '\x07';
+  if (method === 'osc9') return wrapForMultiplexer(`\x1b]9;${text}\x07`, env);
+  return wrapForMultiplexer(`\x1b]777;notify;paws-top;${text.replaceAll(';', ',')}\x07`, env);
 }

@@ -6,7 +6,7 @@ import type { Clock } from '../frame/use-view.ts';
  * frame waits for the reply. This bounds the data in flight and keeps the screen current. No queries are sent until
  * `open` is called.
  */
-export type Pace = {
+export type FramePacer = {
   /** Starts sending a query after each frame. Returns a function that stops it. */
   open(): () => void;
   /** Calls `draw` once, as soon as a background frame is allowed. Replaces any pending call. Returns a cancel function. */
@@ -33,40 +33,40 @@ type Options = {
   readonly bytes: () => number | null;
 };
 
-const question = '\x1b[5n';
-const answer = '\x1b[0n';
+const statusQuery = '\x1b[5n';
+const statusReply = '\x1b[0n';
 
 /** Minimum frame interval. Lines should appear within 0.2 s, of which the engine and drawing take about 50 ms. */
-const shortestMs = 120;
+const minIntervalMs = 120;
 /** Upper limit on the size-based interval, for terminals so large that their frames would exceed the byte rate. */
-const longestMs = 250;
+const maxIntervalMs = 250;
 const bytesPerMs = 38.5;
 /** The frame interval is this multiple of the round-trip time, which leaves some bandwidth for key presses. */
-const spare = 1.2;
+const roundTripFactor = 1.2;
 /** A key's frame waits while more than this is in flight. A full page exceeds it, but a cursor move does not. */
-const muchBytes = 6_000;
+const maxBytesInFlight = 6_000;
 /** Timeout for the first replies. A terminal that has replied before is assumed to be slow and gets longer. */
-const doubtMs = 1_000;
-const patienceMs = 5_000;
+const firstReplyTimeoutMs = 1_000;
+const replyTimeoutMs = 5_000;
 /** Number of unanswered queries after which the terminal is assumed never to reply. */
-const doubts = 2;
+const maxMissedReplies = 2;
 /** Maximum time to wait for a reply on exit. */
-const leavingMs = 700;
+const exitTimeoutMs = 700;
 /** More reports are likely for this long after an unsolicited one, because trackpads keep scrolling by inertia. */
-const unaskedMs = 300;
+const unsolicitedWindowMs = 300;
 
 /** Creates the frame pacer for one terminal. All times are in ms and come from `clock`. */
-export function createPace({ clock, write, bytes }: Options): Pace {
+export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
   let opened = 0;
   let closed = false;
   let kind: 'unknown' | 'answers' | 'mute' = 'unknown';
   /** Frames that are waiting for their reply, oldest first. */
-  let underWay: { readonly at: number; readonly bytes: number; readonly own: boolean }[] = [];
+  let inFlight: { readonly at: number; readonly bytes: number; readonly own: boolean }[] = [];
   /** Whether frames are waiting for a reply. Cleared when the reply times out. */
   let expecting = false;
   let missed = 0;
   /** Time of the last reply, or of the query that is still unanswered. */
-  let heardAt = 0;
+  let lastReplyAt = 0;
   let writtenBytes = 0;
 
   let waiting: (() => void) | null = null;
@@ -77,47 +77,47 @@ export function createPace({ clock, write, bytes }: Options): Pace {
   let drawing = false;
   let frameBytes = 0;
   let roundTripMs = 0;
-  let hushed: (() => void) | null = null;
-  let unaskedAt = Number.NEGATIVE_INFINITY;
+  let onDrained: (() => void) | null = null;
+  let unsolicitedAt = Number.NEGATIVE_INFINITY;
 
   const interval = (): number => {
-    const byBytes = Math.min(longestMs, frameBytes / bytesPerMs);
-    return Math.max(kind === 'mute' ? longestMs : shortestMs, byBytes, roundTripMs * spare);
+    const byBytes = Math.min(maxIntervalMs, frameBytes / bytesPerMs);
+    return Math.max(kind === 'mute' ? maxIntervalMs : minIntervalMs, byBytes, roundTripMs * roundTripFactor);
   };
   const isBusy = (): boolean =>
-    kind === 'answers' && expecting && underWay.reduce((sum, frame) => sum + frame.bytes, 0) > muchBytes;
+    kind === 'answers' && expecting && inFlight.reduce((sum, frame) => sum + frame.bytes, 0) > maxBytesInFlight;
 
-  const ask = (size: number, own: boolean): void => {
-    underWay.push({ at: clock.now(), bytes: size, own });
-    if (!expecting) heardAt = clock.now();
+  const sendQuery = (size: number, own: boolean): void => {
+    inFlight.push({ at: clock.now(), bytes: size, own });
+    if (!expecting) lastReplyAt = clock.now();
     expecting = true;
-    write(question);
+    write(statusQuery);
   };
 
   const giveUp = (): void => {
     expecting = false;
     missed += 1;
     // Stop waiting for a reply that was lost. If the terminal has never replied, all its replies may still arrive.
-    if (kind === 'answers') underWay = [];
-    else if (missed >= doubts) kind = 'mute';
+    if (kind === 'answers') inFlight = [];
+    else if (missed >= maxMissedReplies) kind = 'mute';
   };
 
-  const look = (): void => {
+  const schedule = (): void => {
     cancel();
     cancel = () => {};
     if (closed || (waiting === null && keyWaiting === null)) return;
     const now = clock.now();
-    const patience = kind === 'answers' ? Math.max(patienceMs, roundTripMs * 3) : doubtMs;
-    if (expecting && now - heardAt >= patience) giveUp();
+    const timeoutMs = kind === 'answers' ? Math.max(replyTimeoutMs, roundTripMs * 3) : firstReplyTimeoutMs;
+    if (expecting && now - lastReplyAt >= timeoutMs) giveUp();
     if (keyWaiting !== null && !isBusy()) {
       const draw = keyWaiting;
       keyWaiting = null;
       draw();
     }
     if (waiting === null && keyWaiting === null) return;
-    const dueAt = expecting ? heardAt + patience : drawnAt + interval();
+    const dueAt = expecting ? lastReplyAt + timeoutMs : drawnAt + interval();
     if (dueAt > now) {
-      cancel = clock.after(Math.ceil(dueAt - now), look);
+      cancel = clock.after(Math.ceil(dueAt - now), schedule);
       return;
     }
     const draw = waiting;
@@ -130,16 +130,16 @@ export function createPace({ clock, write, bytes }: Options): Pace {
   return {
     open() {
       opened += 1;
-      let over = false;
+      let isReleased = false;
       return () => {
-        if (!over) opened -= 1;
-        over = true;
+        if (!isReleased) opened -= 1;
+        isReleased = true;
       };
     },
 
     next(draw) {
       waiting = draw;
-      look();
+      schedule();
       return () => {
         if (waiting === draw) waiting = null;
       };
@@ -147,7 +147,7 @@ export function createPace({ clock, write, bytes }: Options): Pace {
 
     key(draw) {
       keyWaiting = draw;
-      look();
+      schedule();
     },
 
     written() {
@@ -160,45 +160,45 @@ export function createPace({ clock, write, bytes }: Options): Pace {
       // Smooth over recent frames, so that one small frame does not raise the frame rate too much.
       if (own && size !== null) frameBytes = Math.max(size, frameBytes * 0.7 + size * 0.3);
       if (kind === 'mute') return;
-      ask(size ?? 0, own);
+      sendQuery(size ?? 0, own);
       writtenBytes = bytes() ?? 0;
     },
 
     heard(report) {
-      if (report !== answer) {
-        unaskedAt = clock.now();
+      if (report !== statusReply) {
+        unsolicitedAt = clock.now();
         return;
       }
       kind = 'answers';
-      heardAt = clock.now();
-      const frame = underWay.shift();
+      lastReplyAt = clock.now();
+      const frame = inFlight.shift();
       // Measure the round trip only on paced frames, which had the link to themselves.
-      if (frame?.own) roundTripMs = heardAt - frame.at;
-      expecting = underWay.length > 0;
-      if (!expecting) hushed?.();
-      look();
+      if (frame?.own) roundTripMs = lastReplyAt - frame.at;
+      expecting = inFlight.length > 0;
+      if (!expecting) onDrained?.();
+      schedule();
     },
 
     quiet() {
       closed = true;
       cancel();
-      if (clock.now() - unaskedAt < unaskedMs && kind !== 'mute') ask(0, false);
+      if (clock.now() - unsolicitedAt < unsolicitedWindowMs && kind !== 'mute') sendQuery(0, false);
       if (!expecting) return null;
       // Allow a slow link its last round-trip time plus a margin, up to the exit timeout.
-      const ms = Math.min(leavingMs, Math.max(300, roundTripMs * 1.5));
+      const ms = Math.min(exitTimeoutMs, Math.max(300, roundTripMs * 1.5));
       return new Promise((resolve) => {
-        hushed = resolve;
+        onDrained = resolve;
         clock.after(ms, resolve);
       });
     },
 
     resume() {
       closed = false;
-      hushed = null;
+      onDrained = null;
       // Whatever was in flight has by now arrived or been lost.
-      underWay = [];
+      inFlight = [];
       expecting = false;
-      look();
+      schedule();
     },
   };
 }

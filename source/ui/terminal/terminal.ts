@@ -1,14 +1,20 @@
 import { constants } from 'node:os';
 import type { Instance } from 'ink';
-import { createLending, type Lending, modesOff, modesOn, reportsOff } from '../connections/lend-terminal.ts';
-import { listenIn } from '../listen.ts';
+import {
+  createTerminalHandover,
+  defaultTerminalModes,
+  disableMouseAndFocusReports,
+  type TerminalHandover,
+  uiTerminalModes,
+} from '../connections/lend-terminal.ts';
+import { interceptTerminalReports } from '../listen.ts';
 import type { Mouse } from '../mouse.ts';
-import type { Pace } from './pace.ts';
+import type { FramePacer } from './pace.ts';
 
 /** Why the UI exits. `error` is printed after the terminal is restored. `gone` means there is no terminal to restore. */
-export type Ending = { readonly code: number; readonly error?: unknown; readonly gone?: true };
+export type ExitReason = { readonly code: number; readonly error?: unknown; readonly gone?: true };
 /** The exit reason when the terminal has been closed or disconnected. */
-export const hungUp: Ending = { code: 128 + constants.signals.SIGHUP, gone: true };
+export const hangupExit: ExitReason = { code: 128 + constants.signals.SIGHUP, gone: true };
 
 type Streams = {
   readonly stdin: NodeJS.ReadStream;
@@ -19,33 +25,33 @@ type Streams = {
   readonly mend: () => Promise<unknown> | null;
   readonly after: (ms: number, callback: () => void) => () => void;
   /** Receives the terminal's reports. Its pending queries are awaited on exit. By default no queries are sent. */
-  readonly pace?: Pick<Pace, 'heard' | 'quiet' | 'resume'>;
+  readonly pace?: Pick<FramePacer, 'heard' | 'quiet' | 'resume'>;
   /** Receives mouse reports. By default the terminal handles the mouse itself. */
   readonly mouse?: Pick<Mouse, 'heard'> | null;
   /** Defaults to an implementation that uses stty. */
-  readonly lending?: Lending;
+  readonly lending?: TerminalHandover;
 };
 
 /** Observable flag that is true while an exit is waiting for healing to finish. */
-export type Leaving = { get(): boolean; subscribe(listener: () => void): () => void };
+export type ExitPendingStore = { get(): boolean; subscribe(listener: () => void): () => void };
 
 /** Maximum time that an exit waits for healing. After that, the watchdog heals. */
-const mostMs = 15_000;
+const healTimeoutMs = 15_000;
 
 export type GuardedTerminal = {
   /** Attaches the running Ink app. Its exit is then watched, and it is unmounted on any other exit. */
   attach(app: Pick<Instance, 'unmount' | 'waitUntilExit'>): void;
-  end(ending: Ending): void;
+  end(reason: ExitReason): void;
   /** Exits once any running drill is healed. A second call exits immediately. */
-  leave(ending: Ending): void;
-  readonly leaving: Leaving;
-  readonly lend: Lending['lend'];
+  leave(reason: ExitReason): void;
+  readonly leaving: ExitPendingStore;
+  readonly lend: TerminalHandover['lend'];
   /** Resolves with the exit status once the terminal is restored. */
   readonly ended: Promise<number>;
 };
 
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const;
-const lost = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM_DESTROYED']);
+const terminalGoneCodes = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM_DESTROYED']);
 
 /**
  * Handles every way the full-screen UI can exit: signals, uncaught errors and a closed terminal. The first one restores
@@ -53,75 +59,76 @@ const lost = new Set(['EIO', 'EPIPE', 'ENXIO', 'EBADF', 'ERR_STREAM_DESTROYED'])
  */
 export function guardTerminal(streams: Streams): GuardedTerminal {
   const { stdin, stdout, stderr, exit, mend, after, pace, mouse = null } = streams;
-  const modes = modesOn(mouse !== null);
-  const lending = streams.lending ?? createLending({ stdin, stdout, modes, ...(pace === undefined ? {} : { pace }) });
+  const modes = uiTerminalModes(mouse !== null);
+  const lending =
+    streams.lending ?? createTerminalHandover({ stdin, stdout, modes, ...(pace === undefined ? {} : { pace }) });
   const { promise: ended, resolve } = Promise.withResolvers<number>();
   let app: Pick<Instance, 'unmount' | 'waitUntilExit'> | null = null;
-  let over = false;
+  let hasExited = false;
   let waiting = false;
-  let hushing = false;
+  let isDraining = false;
   let reclaiming = false;
   const listeners = new Set<() => void>();
   /** Stops filtering terminal reports out of stdin. */
-  let giveBack = () => {};
-  const leave = (ending: Ending, insists = true): void => {
-    if (waiting || hushing) {
-      if (insists) end(ending);
+  let stopIntercepting = () => {};
+  const leave = (reason: ExitReason, canForce = true): void => {
+    if (waiting || isDraining) {
+      if (canForce) end(reason);
       return;
     }
-    const mended = over ? null : mend();
-    if (mended === null) {
-      hush(ending);
+    const healing = hasExited ? null : mend();
+    if (healing === null) {
+      drainAndEnd(reason);
       return;
     }
     waiting = true;
     for (const listener of listeners) listener();
     const finish = (): void => {
       cancel();
-      hush(ending);
+      drainAndEnd(reason);
     };
-    const cancel = after(mostMs, finish);
-    mended.then(finish, finish);
+    const cancel = after(healTimeoutMs, finish);
+    healing.then(finish, finish);
   };
   /** Drains pending terminal reports before exiting. Otherwise they would appear as input at the shell prompt. */
-  const hush = (ending: Ending): void => {
-    if (!over && !ending.gone) stdout.write(reportsOff);
-    const quiet = over || ending.gone ? null : (pace?.quiet() ?? null);
-    hushing = quiet !== null;
-    if (quiet === null) end(ending);
-    else void quiet.then(() => end(ending));
+  const drainAndEnd = (reason: ExitReason): void => {
+    if (!hasExited && !reason.gone) stdout.write(disableMouseAndFocusReports);
+    const quiet = hasExited || reason.gone ? null : (pace?.quiet() ?? null);
+    isDraining = quiet !== null;
+    if (quiet === null) end(reason);
+    else void quiet.then(() => end(reason));
   };
   /** A closed terminal triggers several events. The repeats must not count as the user forcing an immediate exit. */
-  const hangUp = (): void => leave(hungUp, false);
+  const hangUp = (): void => leave(hangupExit, false);
 
   /** Exits, after first ending any console that has the terminal and resetting the terminal. */
-  const end = (ending: Ending): void => {
-    const back = over || reclaiming ? null : lending.reclaim();
+  const end = (reason: ExitReason): void => {
+    const back = hasExited || reclaiming ? null : lending.reclaim();
     if (back === null) {
-      finish(ending);
+      finish(reason);
       return;
     }
     reclaiming = true;
-    void back.then(() => finish(ending));
+    void back.then(() => finish(reason));
   };
 
-  const finish = (ending: Ending): void => {
-    if (over) return;
-    over = true;
+  const finish = (reason: ExitReason): void => {
+    if (hasExited) return;
+    hasExited = true;
     lending.seize();
     // Force the process to exit within a second, whatever is still running.
-    setTimeout(() => exit(ending.code), 800).unref();
+    setTimeout(() => exit(reason.code), 800).unref();
     // Deferred because Ink's signal handler runs after ours, and would kill the process at once if ours were removed.
     setImmediate(stopWatching);
-    giveBack();
+    stopIntercepting();
     try {
       app?.unmount();
-      if (!ending.gone) stdout.write(modesOff);
+      if (!reason.gone) stdout.write(defaultTerminalModes);
     } catch {
       // The terminal has been closed in the meantime.
     }
-    if (ending.error !== undefined) stderr.write(`${describe(ending.error)}\n`);
-    resolve(ending.code);
+    if (reason.error !== undefined) stderr.write(`${describe(reason.error)}\n`);
+    resolve(reason.code);
   };
 
   const handlers: [NodeJS.EventEmitter, string, (...values: never[]) => void][] = [
@@ -139,7 +146,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     [
       stdout,
       'error',
-      (error: NodeJS.ErrnoException) => (lost.has(error.code ?? '') ? hangUp() : end({ code: 1, error })),
+      (error: NodeJS.ErrnoException) => (terminalGoneCodes.has(error.code ?? '') ? hangUp() : end({ code: 1, error })),
     ],
     [stdin, 'error', hangUp],
     [stdin, 'end', hangUp],
@@ -158,7 +165,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
 
   /** Takes the terminal back from the shell after SIGCONT and redraws everything, which Ink does on a resize. */
   const repaint = () => {
-    if (over || lending.lent()) return;
+    if (hasExited || lending.lent()) return;
     if (stdin.isTTY) {
       stdin.setRawMode(false);
       stdin.setRawMode(true);
@@ -172,7 +179,7 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     stdout.emit('resize');
   };
 
-  stdout.write(`${modesOff}${modes}`);
+  stdout.write(`${defaultTerminalModes}${modes}`);
   return {
     ended,
     end,
@@ -187,11 +194,11 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
     },
     attach(instance) {
       app = instance;
-      if (over) instance.unmount();
+      if (hasExited) instance.unmount();
       else {
-        giveBack = listenIn(stdin, (report, times) => {
+        stopIntercepting = interceptTerminalReports(stdin, (report, times) => {
           for (let each = 0; each < times; each += 1) pace?.heard(report);
-          if (!hushing) mouse?.heard(report, times);
+          if (!isDraining) mouse?.heard(report, times);
         });
       }
       instance.waitUntilExit().then(

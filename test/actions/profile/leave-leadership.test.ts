@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { moveLeadership } from '../../../source/actions/profile/leave-leadership.ts';
-import { inLeavingOrder, removeServices } from '../../../source/actions/profile/leave-remove.ts';
-import type { Run } from '../../../source/engine/run.ts';
+import { removeServices, sortInRemovalOrder } from '../../../source/actions/profile/leave-remove.ts';
+import type { RunSubprocess } from '../../../source/engine/run.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
-import { fakeMeans } from '../fake-means.ts';
+import { fakeActionDependencies } from '../fake-means.ts';
 import { fakePatroni } from '../fake-patroni.ts';
 
 const core = new Set(['etcd1', 'etcd2', 'etcd3', 'patroni1', 'redis1']);
@@ -40,14 +40,14 @@ async function stack(syncStandby: string, answers: readonly number[]) {
       if (status === 200) {
         world.change(healthySnapshot({}, { ...onTheLast, patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }));
       }
-      const words: Record<number, string> = {
+      const messages: Record<number, string> = {
         200: 'switched over',
         412: 'candidate name does not match with sync_standby',
       };
-      return { status, body: words[status] ?? 'no good candidates have been found' };
+      return { status, body: messages[status] ?? 'no good candidates have been found' };
     },
   });
-  const world = fakeMeans(healthySnapshot({}, { ...onTheLast, syncStandbys: [syncStandby] }), { access });
+  const world = fakeActionDependencies(healthySnapshot({}, { ...onTheLast, syncStandbys: [syncStandby] }), { access });
   const steps: string[] = [];
   const move = () =>
     moveLeadership({
@@ -87,7 +87,9 @@ test('a rejected switchover fails the move and restores the setting', async () =
 });
 
 test('if the leader stays, nothing is journaled or sent', async () => {
-  const { means, calls } = fakeMeans(healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }));
+  const { means, calls } = fakeActionDependencies(
+    healthySnapshot({}, { patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }),
+  );
   const signal = new AbortController().signal;
   expect(await moveLeadership({ means, staying: core, say: () => {}, signal })).toEqual([]);
   expect(calls).toEqual([]);
@@ -102,7 +104,7 @@ test('the removal order is clients, Sentinels, Redis, async replica, sync standb
     { name: 's', service: 'sentinel1', role: 'sentinel', confirms: false },
     { name: 'b', service: 'backend', role: 'backend', confirms: false },
   ] as const;
-  expect(inLeavingOrder(leavers).map(({ service }) => service)).toEqual([
+  expect(sortInRemovalOrder(leavers).map(({ service }) => service)).toEqual([
     'backend',
     'sentinel1',
     'redis2',
@@ -114,7 +116,7 @@ test('the removal order is clients, Sentinels, Redis, async replica, sync standb
 
 test('containers are stopped and removed one by one; a missing one is ignored and a failure ends the run', async () => {
   const ran: string[] = [];
-  const cli: Run = async (argv) => {
+  const cli: RunSubprocess = async (argv) => {
     ran.push(argv.join(' '));
     const stderr = argv[1] === 'gone' ? 'Error: No such container: gone' : argv[1] === 'stuck' ? 'it resists' : '';
     return { exitCode: stderr === '' ? 0 : 1, stdout: '', stderr };

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { operated } from '../../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../../source/actions/operated.ts';
 import { isSettling, type ProfileFacts } from '../../../source/actions/profile/facts.ts';
 import { planProfile } from '../../../source/actions/profile/plan.ts';
 import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { seenAs } from '../../drills/seen.ts';
+import { stackStateOf } from '../../drills/seen.ts';
 import * as h from '../../helpers/snapshots.ts';
 
 const read = (text: string): ComposeFile => {
@@ -16,14 +16,14 @@ const read = (text: string): ComposeFile => {
 };
 const shipped = read(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'));
 const MiB = 2 ** 20;
-const systems = await operated();
+const systems = await loadOperableSystems();
 
 /** Builds the planner's input from a snapshot. */
 function factsOf(snapshot: Snapshot, more: Partial<ProfileFacts> = {}): ProfileFacts {
   return {
     systems,
     project: { name: 'paws', file: shipped, own: true },
-    seen: seenAs(snapshot),
+    seen: stackStateOf(snapshot),
     containers: snapshot.containers
       .filter(({ state }) => state !== 'missing')
       .map(({ name, service, role, state }) => ({ name, service: service ?? name, role, state })),
@@ -86,7 +86,9 @@ test('without synchronous mode the plan has no sync standby step', () => {
   const asynchronous = h.having(
     snapshot,
     ...['patroni1', 'patroni2', 'patroni3'].map((name) =>
-      h.claiming('patroni', name, () => ({ settings: { ...h.patroniSettings, synchronousMode: 'off' as const } })),
+      h.withMemberStatus('patroni', name, () => ({
+        settings: { ...h.patroniSettings, synchronousMode: 'off' as const },
+      })),
     ),
   );
   expect(stepsOf(factsOf(asynchronous), 'minimal').slice(0, 2)).toEqual([

@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest';
-import { drillNews } from '../../../source/commands/drill/drill-news.ts';
+import { createProgressPrinter } from '../../../source/commands/drill/drill-news.ts';
 import type { DrillProgress } from '../../../source/systems/kit/drills/types.ts';
 
 /** Returns the output printed for these successive timelines. */
 function written(...timelines: readonly DrillProgress['timeline'][]): string {
   let text = '';
-  const news = drillNews({
+  const printProgress = createProgressPrinter({
     write(more) {
       text += more;
     },
   });
   for (const timeline of timelines) {
-    news({ stage: 'breaking', waitsFor: '', injectedAt: 1, timeline } as unknown as DrillProgress);
+    printProgress({ stage: 'breaking', waitsFor: '', injectedAt: 1, timeline } as unknown as DrillProgress);
   }
   return text;
 }

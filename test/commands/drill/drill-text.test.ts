@@ -4,13 +4,21 @@ import { width } from '../../../source/base/format.ts';
 import { bandLines } from '../../../source/commands/drill/drill-band.ts';
 import { historyText, repeatText } from '../../../source/commands/drill/drill-runs-text.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
-import { repeated } from '../../../source/drills/repeat.ts';
+import { combineRuns } from '../../../source/drills/repeat.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import type { TextOptions } from '../../../source/text/plain-table.ts';
 import * as reports from '../../helpers/drill-reports.ts';
 
-const { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed, runs } = reports;
-const each = { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed };
+const { patroniLeaderKill, redisFailover, inconclusiveReport, notRunReport, cascade, failed, repeatedRunReports } =
+  reports;
+const each = {
+  patroniLeaderKill,
+  redisFailover,
+  inconclusive: inconclusiveReport,
+  notRun: notRunReport,
+  cascade,
+  failed,
+};
 const text = (report: DrillReport, options: Partial<TextOptions> = {}) =>
   drillText(report, { color: false, width: 80, ...options });
 
@@ -60,12 +68,12 @@ test('data loss is shown with its count, the lost ids, the durability and the sp
 });
 
 test('data loss that could not be verified is shown as unknown, not as 0', () => {
-  expect(text(inconclusive)).toMatch(/^patroni {2}writable after 21\.3 s · lost not known · patroni1 → \?$/m);
-  expect(text(inconclusive)).toMatch(/^ {2}read back {3}nobody could/m);
+  expect(text(inconclusiveReport)).toMatch(/^patroni {2}writable after 21\.3 s · lost not known · patroni1 → \?$/m);
+  expect(text(inconclusiveReport)).toMatch(/^ {2}read back {3}nobody could/m);
 });
 
 test('a drill that was not run shows the reason and no metrics', () => {
-  expect(text(notRun).split('\n')).toEqual([
+  expect(text(notRunReport).split('\n')).toEqual([
     'NOT RUN  etcd-leader-kill · paws · 312 ms',
     '  etcd3 is missing: one more lost member would cost the quorum.',
     '  does        Kills the container of the etcd leader (SIGKILL) and holds it down',
@@ -106,9 +114,9 @@ describe('lines', () => {
     ...Object.fromEntries(
       Object.entries(each).map(([name, report]) => [name, (options: TextOptions) => drillText(report, options)]),
     ),
-    repeated: (options) => repeatText(repeated('patroni-leader-kill', [...runs, failed]), options),
+    repeated: (options) => repeatText(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), options),
     history: (options) =>
-      historyText('cascade', { reports: [cascade, failed, notRun], notes: ['a file is left out.'] }, options),
+      historyText('cascade', { reports: [cascade, failed, notRunReport], notes: ['a file is left out.'] }, options),
   };
   test.each(Object.keys(texts))(
     'of %s fit 40, 60, 80 and 200 columns, and have the same text in colour and an ASCII form',
@@ -142,7 +150,10 @@ describe('lines', () => {
 });
 
 test('repeated runs show their verdicts and the minimum, median and maximum', () => {
-  const shown = repeatText(repeated('patroni-leader-kill', [...runs, failed]), { color: false, width: 80 });
+  const shown = repeatText(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), {
+    color: false,
+    width: 80,
+  });
   expect(shown).toMatch(/^FAILED {2}patroni-leader-kill · 6 runs · 1 failed, 5 passed\n {2}run 6 /);
   expect(shown).toMatch(/^ {2}writable +19\.4 s +20\.8 s +71\.3 s +6 of 6$/m);
   expect(shown).toMatch(/^ {2}redundant .* 5 of 6$/m);
@@ -151,7 +162,7 @@ test('repeated runs show their verdicts and the minimum, median and maximum', ()
 test('the history starts with the comparison to earlier runs, followed by one row per run', () => {
   const shown = historyText(
     'patroni-leader-kill',
-    { reports: runs, notes: ['x.json is left out: it is damaged.'] },
+    { reports: repeatedRunReports, notes: ['x.json is left out: it is damaged.'] },
     { color: false, width: 80 },
   );
   expect(shown).toMatch(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { drilledIncidents } from '../../../source/commands/events/events-incidents.ts';
-import { type Memory, memories } from '../../../source/commands/events/events-memory.ts';
+import { incidentsFromDrills } from '../../../source/commands/events/events-incidents.ts';
+import { type EventHistorySources, reconstructPastEvents } from '../../../source/commands/events/events-memory.ts';
 import type { EngineEvent } from '../../../source/engine/types.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import type { DrillReport, JournalEntry } from '../../../source/systems/kit/drills/types.ts';
@@ -23,8 +23,8 @@ const engineEvent = (name: string, action: string, at: number, rest: Partial<Eng
   ...rest,
 });
 
-const recall = (memory: Partial<Memory>): [number, string, string | null][] =>
-  memories(
+const pastEvents = (memory: Partial<EventHistorySources>): [number, string, string | null][] =>
+  reconstructPastEvents(
     { snapshot: healthySnapshot(), engine: [], boxes: [], reports: [], faults: [], aheadMs: 0, ...memory },
     range,
   ).map(({ at, text, by = null }) => [(at - now) / 1_000, text, by]);
@@ -42,7 +42,11 @@ const drill = (rest: Partial<DrillReport>): DrillReport => ({
   ...rest,
 });
 
-const boxOf = (service: string, rest: object, endedBefore?: number): Memory['boxes'][number] => {
+const inspectedContainer = (
+  service: string,
+  rest: object,
+  endedBefore?: number,
+): EventHistorySources['boxes'][number] => {
   const container = healthySnapshot().containers.find((one) => one.service === service);
   if (container === undefined) throw new Error(`no ${service}`);
   const times = { startedAt: now - 2 * hour, ...rest };
@@ -52,7 +56,7 @@ const boxOf = (service: string, rest: object, endedBefore?: number): Memory['box
 test('engine events are worded as on the timeline, sorted by time, and limited to this stack and time range', () => {
   const other = { project: 'shop', containerId: 'x' };
   expect(
-    recall({
+    pastEvents({
       engine: [
         engineEvent('paws-redis2-1', 'start', now - 10_000),
         engineEvent('paws-redis1-1', 'kill', now - 20_001, { attributes: { signal: '9' } }),
@@ -82,7 +86,7 @@ test('engine events are worded as on the timeline, sorted by time, and limited t
 test('a new container joining its network is not reported, however slow the engine; a forced disconnect is reported once', () => {
   const network = { attributes: { name: 'paws' } };
   expect(
-    recall({
+    pastEvents({
       engine: [
         engineEvent('paws-redis1-1', 'create', now - 20_000),
         engineEvent('paws-redis1-1', 'network-connect', now - 18_500, network),
@@ -100,7 +104,7 @@ test('a new container joining its network is not reported, however slow the engi
 test('network events are reported for a partition, but not when a container exits or starts', () => {
   const network = { attributes: { name: 'paws' } };
   expect(
-    recall({
+    pastEvents({
       engine: [
         engineEvent('paws-redis1-1', 'network-disconnect', now - 9_800, network),
         engineEvent('paws-redis1-1', 'die', now - 10_000, { attributes: { exitCode: '0' } }),
@@ -117,12 +121,12 @@ test('network events are reported for a partition, but not when a container exit
 
 test('beyond the engine’s event log, a container’s last exit and start are used, without duplicates', () => {
   expect(
-    recall({
+    pastEvents({
       engine: [engineEvent('paws-redis1-1', 'start', now - 10_000.5)],
       boxes: [
-        boxOf('redis1', { startedAt: now - 10_050 }, now - 30_000),
-        boxOf('redis2', { state: 'exited', startedAt: null, finishedAt: now - 20_000, exitCode: 1 }),
-        boxOf('redis3', {}),
+        inspectedContainer('redis1', { startedAt: now - 10_050 }, now - 30_000),
+        inspectedContainer('redis2', { state: 'exited', startedAt: null, finishedAt: now - 20_000, exitCode: 1 }),
+        inspectedContainer('redis3', {}),
       ],
     }),
   ).toEqual([
@@ -134,11 +138,11 @@ test('beyond the engine’s event log, a container’s last exit and start are u
 
 test('Patroni’s history is taken from the member with the longest one', () => {
   const healthy = healthySnapshot();
-  const usual = 'no recovery target specified';
+  const defaultReason = 'no recovery target specified';
   const lines = [
-    { timeline: 5, reason: usual, at: now - 2 * hour, newLeader: 'patroni3' },
+    { timeline: 5, reason: defaultReason, at: now - 2 * hour, newLeader: 'patroni3' },
     { timeline: 6, reason: 'before 2026', at: now - 2 * minute, newLeader: 'patroni1' },
-    { timeline: 7, reason: usual, at: now - minute, newLeader: 'patroni2' },
+    { timeline: 7, reason: defaultReason, at: now - minute, newLeader: 'patroni2' },
   ];
   const patroni = healthy.patroni?.map((member, index) => {
     const { reading } = member;
@@ -146,7 +150,7 @@ test('Patroni’s history is taken from the member with the longest one', () => 
     return { ...member, reading: { ...reading, value: { ...reading.value, history: lines.slice(0, 1 + index) } } };
   });
   const snapshot = { ...healthy, patroni: patroni ?? null } as Snapshot;
-  expect(recall({ snapshot })).toEqual([
+  expect(pastEvents({ snapshot })).toEqual([
     [-120, 'patroni1 leads · TL 6→7 (before 2026)', null],
     [-60, 'patroni2 leads · TL 7→8', null],
   ]);
@@ -155,11 +159,11 @@ test('Patroni’s history is taken from the member with the longest one', () => 
 test('a drill’s fault and result are reported, and container events are attributed to the drill', () => {
   const by = 'drill patroni-leader-kill';
   const ended = [-30, 'drill patroni-leader-kill passed: All went well.', by];
-  expect(recall({ reports: [drill({})] })).toEqual([[-60, 'patroni1 killed', by], ended]);
+  expect(pastEvents({ reports: [drill({})] })).toEqual([[-60, 'patroni1 killed', by], ended]);
   expect(
-    recall({
+    pastEvents({
       reports: [drill({})],
-      boxes: [boxOf('patroni1', { startedAt: now - 40_000 }, now - 59_900)],
+      boxes: [inspectedContainer('patroni1', { startedAt: now - 40_000 }, now - 59_900)],
       engine: [engineEvent('paws-patroni1-1', 'health_status: healthy', now - 35_000)],
     }),
   ).toEqual([[-59.9, 'patroni1 killed', by], [-40, 'patroni1 started', by], [-35, 'patroni1 healthy', null], ended]);
@@ -173,11 +177,11 @@ test('a slow stop is reported once, as is a kill without an exit event', () => {
   });
   const [stop, kill] = [of('stop'), of('kill')];
   const died = engineEvent('paws-patroni1-1', 'die', now - 58_400, { attributes: { exitCode: '0' } });
-  expect(recall({ ...stop, engine: [died, ...stop.engine] }).slice(0, -1)).toEqual([
+  expect(pastEvents({ ...stop, engine: [died, ...stop.engine] }).slice(0, -1)).toEqual([
     [-58.4, 'patroni1 stopped (exit 0)', by],
     [-35, 'patroni1 started', by],
   ]);
-  expect(recall(kill).slice(0, -1)).toEqual([
+  expect(pastEvents(kill).slice(0, -1)).toEqual([
     [-60, 'patroni1 killed', by],
     [-35, 'patroni1 started', by],
   ]);
@@ -187,7 +191,7 @@ test('events from an engine whose clock is 90 s ahead are converted to the local
   const aheadMs = 90_000;
   const attributes = { exitCode: '137' };
   const engine = [engineEvent('paws-patroni1-1', 'die', now - 60_000 + aheadMs, { attributes })];
-  expect(recall({ engine, reports: [drill({})], aheadMs })[0]).toEqual([
+  expect(pastEvents({ engine, reports: [drill({})], aheadMs })[0]).toEqual([
     -60,
     'patroni1 killed (exit 137)',
     'drill patroni-leader-kill',
@@ -208,7 +212,7 @@ test('a drill that was not run and a fault that is not undone yet are both repor
     owner: { pid: 1, startedAt: '' },
   };
   expect(
-    recall({ reports: [drill({ verdict: 'not-run', injectedAt: null, why: 'Nobody leads.' })], faults: [fault] }),
+    pastEvents({ reports: [drill({ verdict: 'not-run', injectedAt: null, why: 'Nobody leads.' })], faults: [fault] }),
   ).toEqual([
     [-30, 'drill patroni-leader-kill was not run: Nobody leads.', 'drill patroni-leader-kill'],
     [-5, 'pause: redis1, not undone yet', 'drill redis-master-pause'],
@@ -226,7 +230,7 @@ test('a drill’s measurements become an incident with the events of that period
     eventOf({ id: -2, at: now - 40_000, source: 'patroni' }),
     eventOf({ id: -1, at: now - 40_000, source: 'redis' }),
   ];
-  expect(drilledIncidents([report], events)).toMatchObject([
+  expect(incidentsFromDrills([report], events)).toMatchObject([
     {
       id: -3,
       system: 'patroni',
@@ -240,5 +244,5 @@ test('a drill’s measurements become an incident with the events of that period
     },
   ]);
   const never = { ...system, phases: { ...phases, redundantMs: null } };
-  expect(drilledIncidents([drill({ systems: [never] as never })], events)).toEqual([]);
+  expect(incidentsFromDrills([drill({ systems: [never] as never })], events)).toEqual([]);
 });

@@ -1,18 +1,18 @@
 import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Told } from '../../../source/base/events.ts';
+import type { EventInput } from '../../../source/base/events.ts';
 import type { Backlog } from '../../../source/commands/events/events-backlog.ts';
-import { inOrder, tellOn, tellPast } from '../../../source/commands/events/events-tell.ts';
+import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-tell.ts';
 import { eventsJson, eventsText } from '../../../source/commands/events/events-text.ts';
-import { openOutput } from '../../../source/commands/logs/logs-output.ts';
+import { openPipeOutput } from '../../../source/commands/logs/logs-output.ts';
 import type { Discovered } from '../../../source/engine/types.ts';
 import { createMonitor } from '../../../source/monitor/monitor.ts';
 import type { Incident } from '../../../source/stack/incidents.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
-import { within } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
-const told = (at: number, text: string, rest: Partial<Told> = {}): Told => ({
+const eventInput = (at: number, text: string, rest: Partial<EventInput> = {}): EventInput => ({
   at,
   source: 'docker',
   subject: text.split(' ')[0] ?? null,
@@ -22,7 +22,7 @@ const told = (at: number, text: string, rest: Partial<Told> = {}): Told => ({
 });
 
 /** A monitor of two containers that belong to no known system. */
-function watched() {
+function createTestMonitor() {
   const engine = fakeEngine(['web1', 'web2'].map((name) => details(name)));
   const monitor = createMonitor({
     connect: engine.connect,
@@ -42,15 +42,15 @@ function watched() {
 }
 
 function run(readBacklog: (until: number) => Promise<Backlog>, stdout = new PassThrough()) {
-  const { engine, monitor } = watched();
+  const { engine, monitor } = createTestMonitor();
   const interrupted = new AbortController();
-  const output = openOutput(stdout);
+  const output = openPipeOutput(stdout);
   const said: unknown[] = [];
   let text = '';
   stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text += chunk;
   });
-  const done = tellOn({
+  const done = followEvents({
     monitor,
     readBacklog: (_, until) => readBacklog(until),
     format: eventsJson,
@@ -73,7 +73,7 @@ const pause = (engine: ReturnType<typeof fakeEngine>, name: string, at: number):
 
 test('past events come first and are marked, then live events, each once and on its own line', async () => {
   const { engine, done, lines, interrupted, text } = run(async (until) => ({
-    told: [told(until - 60_000, 'web2 killed (exit 137)'), told(until - 1_000, 'web2 started')],
+    told: [eventInput(until - 60_000, 'web2 killed (exit 137)'), eventInput(until - 1_000, 'web2 started')],
     reports: [],
   }));
   await expect.poll(() => lines()).toHaveLength(3);
@@ -100,7 +100,7 @@ test('past events come first and are marked, then live events, each once and on 
   const asked = performance.now();
   interrupted.abort();
   await done;
-  within(performance.now() - asked, 500);
+  expectWithinMs(performance.now() - asked, 500);
 });
 
 test('an event that happens while the past is loading is printed once, whether or not the past includes it', async () => {
@@ -109,7 +109,7 @@ test('an event that happens while the past is loading is printed once, whether o
   const { engine, monitor, done, lines, interrupted } = run(async (until) => {
     asked.resolve(until);
     await read.promise;
-    return { told: [told(until - 2, 'web1 paused'), told(until - 5_000, 'web2 started')], reports: [] };
+    return { told: [eventInput(until - 2, 'web1 paused'), eventInput(until - 5_000, 'web2 started')], reports: [] };
   });
   const until = await asked.promise;
   pause(engine, 'web1', until - 2);
@@ -128,10 +128,10 @@ test('an event that happens while the past is loading is printed once, whether o
 });
 
 test('a failure to load past events is reported, and live events are still printed', async () => {
-  const trouble = new Error('busy');
-  const { engine, done, lines, interrupted, said } = run(() => Promise.reject(trouble));
+  const failure = new Error('busy');
+  const { engine, done, lines, interrupted, said } = run(() => Promise.reject(failure));
   await expect.poll(() => lines()).toHaveLength(1);
-  expect(said).toEqual([trouble]);
+  expect(said).toEqual([failure]);
   pause(engine, 'web1', Date.now());
   await expect.poll(() => lines().map((line) => line.text)).toContain('web1 paused');
   interrupted.abort();
@@ -159,28 +159,31 @@ test('the command ends when the reader closes the pipe', async () => {
 });
 
 test('without --follow only past events are printed', async () => {
-  const { monitor } = watched();
+  const { monitor } = createTestMonitor();
   const stdout = new PassThrough();
-  const past = [told(Date.now() - 1_000, 'web2 started'), told(Date.now() - 5_000, 'web2 killed (exit 137)')];
-  const lines = await tellPast({
+  const past = [
+    eventInput(Date.now() - 1_000, 'web2 started'),
+    eventInput(Date.now() - 5_000, 'web2 killed (exit 137)'),
+  ];
+  const lines = await printPastEvents({
     monitor,
     readBacklog: async () => ({ told: past, reports: [] }),
     format: eventsText({ color: false }, Date.now()),
-    output: openOutput(stdout),
+    output: openPipeOutput(stdout),
   });
   expect(lines).toBe(2);
   expect(String(stdout.read())).toMatch(/^\S+ ▲ docker {3}web2 killed \(exit 137\)\n\S+ ▲ docker {3}web2 started\n$/);
 });
 
 test('without --follow the command does not wait for the reader to consume all output', async () => {
-  const { monitor } = watched();
+  const { monitor } = createTestMonitor();
   const stdout = new PassThrough({ highWaterMark: 10 });
-  const past = [told(Date.now() - 1_000, 'web2 started')];
-  const lines = await tellPast({
+  const past = [eventInput(Date.now() - 1_000, 'web2 started')];
+  const lines = await printPastEvents({
     monitor,
     readBacklog: async () => ({ told: past, reports: [] }),
     format: eventsJson,
-    output: openOutput(stdout),
+    output: openPipeOutput(stdout),
   });
   expect(lines).toBe(1);
   expect(stdout.writableNeedDrain).toBe(true);
@@ -207,7 +210,11 @@ test('an incident is printed after the events up to its end, and a date line mar
     eventOf({ id: -2, at: noon + 31_000, text: 'patroni1 healthy', level: 'good' }),
     eventOf({ id: -1, at: noon + 31_002.5, source: 'paws-top', text: 'all well' }),
   ];
-  const lines = inOrder(events, [incident(noon, noon + 31_001)], eventsText({ color: false }, noon + 86_400_000));
+  const lines = formatTimelineLines(
+    events,
+    [incident(noon, noon + 31_001)],
+    eventsText({ color: false }, noon + 86_400_000),
+  );
   expect(lines.join('').split('\n')).toEqual([
     '2026-11-23',
     '12:00:00.000 ✖ docker   patroni1 killed (exit 137) · drill patroni-leader-kill',

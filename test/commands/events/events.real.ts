@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
-import { containerOf, docker, ensureStack, eventually, ours } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
+import { containerOf, docker, ensureStack, eventually, projectArgs } from '../../helpers/stack.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 beforeAll(ensureStack, 600_000);
 
@@ -33,7 +33,7 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
   const began = Date.now();
   const child = spawn(
     process.execPath,
-    [cli, 'events', '--follow', '--json', '--read-only', '--since', '5m', ...ours],
+    [cli, 'events', '--follow', '--json', '--read-only', '--since', '5m', ...projectArgs],
     {
       env: plainEnvironment({}),
       stdio: ['ignore', 'pipe', 'inherit'],
@@ -44,25 +44,25 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text += chunk;
   });
-  const seen = (wanted: string) =>
+  const waitForEvent = (wanted: string) =>
     eventually(() => expect(parse(text).map((line) => line.text)).toContainEqual(wanted), 5_000);
   await eventually(() => expect(text).toContain('"watching '), 15_000);
   const sentinel = await containerOf('sentinel3');
   await sentinel.pause();
   try {
-    await seen('sentinel3 paused');
+    await waitForEvent('sentinel3 paused');
   } finally {
     await sentinel.unpause();
   }
-  await seen('sentinel3 resumed');
+  await waitForEvent('sentinel3 resumed');
 
-  const asked = performance.now();
+  const interruptedAt = performance.now();
   child.kill('SIGINT');
   expect(await once(child, 'close')).toEqual([0, null]);
-  within(performance.now() - asked, 1_000);
+  expectWithinMs(performance.now() - interruptedAt, 1_000);
 
   const engine = await engineTimes(sentinel.id, began);
-  const after = await runCli(['events', '--json', '--since', '5m', ...ours]);
+  const after = await runCli(['events', '--json', '--since', '5m', ...projectArgs]);
   expect(after.code).toBe(0);
   const live = parse(text).filter((line) => line.past !== true);
   for (const lines of [live, parse(after.stdout)]) {
@@ -70,9 +70,9 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
       ['pause', 'paused'],
       ['unpause', 'resumed'],
     ] as const) {
-      const told = about(lines, `sentinel3 ${words}`).filter(({ at }) => Date.parse(String(at)) >= began);
-      expect(told).toHaveLength(1);
-      expect(Math.abs(Date.parse(String(told[0]?.at)) - (engine[action] ?? 0))).toBeLessThan(150);
+      const matching = about(lines, `sentinel3 ${words}`).filter(({ at }) => Date.parse(String(at)) >= began);
+      expect(matching).toHaveLength(1);
+      expect(Math.abs(Date.parse(String(matching[0]?.at)) - (engine[action] ?? 0))).toBeLessThan(150);
     }
   }
   const past = parse(after.stdout).filter(({ incident }) => incident === undefined);
@@ -82,7 +82,7 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
 
 test('piping into head exits 0, and a missing engine exits 69', async () => {
   const env = { NODE: process.execPath, CLI: cli };
-  const script = `set -o pipefail; "$NODE" "$CLI" events --since 1d ${ours.join(' ')} | head -1`;
+  const script = `set -o pipefail; "$NODE" "$CLI" events --since 1d ${projectArgs.join(' ')} | head -1`;
   const cut = await runCli(['-c', script], { command: 'bash', env });
   expect(cut.code).toBe(0);
   expect(cut.stdout.split('\n')).toHaveLength(2);

@@ -4,8 +4,8 @@ import { parseSince } from '../../../source/commands/logs/logs-words.ts';
 
 const now = new Date(2026, 10, 23, 21, 10, 57, 123).getTime();
 const flags = (...argv: string[]) => {
-  const said = parseArguments(['logs', ...argv], () => '');
-  return 'flags' in said ? said.flags : expect.fail('text');
+  const parsed = parseArguments(['logs', ...argv], () => '');
+  return 'flags' in parsed ? parsed.flags : expect.fail('text');
 };
 
 test.each([

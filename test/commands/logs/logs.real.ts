@@ -7,8 +7,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
-import { program, project } from '../../logs/follow-containers.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
+import { project, startScriptContainer } from '../../logs/follow-containers.ts';
 
 const bash = (script: string) =>
   runCli(['-c', `set -o pipefail; paws() { "$NODE" "$CLI" logs "$@"; }; ${script}`], {
@@ -33,12 +33,12 @@ const numbersOf = (text: string) =>
     .split('\n')
     .filter((line) => / \| \d{6} /.test(line))
     .map((line) => Number(line.split(' | ')[1]?.split(' ')[0]));
-const inARow = (count: number) => Array.from({ length: count }, (_, index) => index);
+const consecutive = (count: number) => Array.from({ length: count }, (_, index) => index);
 
 test('a pipe that closes after the first match ends the command promptly and silently with exit 0', async () => {
   const { code, stdout, stderr, ms } = await bash(`paws --project paws --no-follow --grep . patroni1 redis1 | head -1`);
   expect({ code, stderr, lines: stdout.split('\n').length }).toEqual({ code: 0, stderr: '', lines: 2 });
-  within(ms, 5_000);
+  expectWithinMs(ms, 5_000);
 });
 
 test('--json --since 1m prints the last minute of the running stack’s logs, sorted by time', async () => {
@@ -67,25 +67,25 @@ test('--json --since 1m prints the last minute of the running stack’s logs, so
 });
 
 test('past and live lines form one gapless log, and Ctrl+C ends the command within a second', async () => {
-  await program('headless', counting(2_000));
+  await startScriptContainer('headless', counting(2_000));
   const child = spawn(process.execPath, [cli, 'logs', '--project', project, 'headless'], { env: plainEnvironment() });
   let text = '';
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text += chunk;
   });
   await eventually(() => expect(text.split('\n').length).toBeGreaterThan(8_000), 30_000);
-  const asked = performance.now();
+  const interruptedAt = performance.now();
   child.kill('SIGINT');
   expect(await once(child, 'close')).toEqual([130, null]);
-  within(performance.now() - asked, 1_000);
+  expectWithinMs(performance.now() - interruptedAt, 1_000);
   const numbers = numbersOf(text);
-  expect(numbers).toEqual(inARow(numbers.length));
+  expect(numbers).toEqual(consecutive(numbers.length));
 });
 
 test('a killed archiver loses no lines once it is restarted', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-archive-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const container = await program('archived', counting(1_000));
+  const container = await startScriptContainer('archived', counting(1_000));
   const args = [cli, 'logs', '--project', project, '--archive', dir, 'archived'];
   const archived = async () => {
     const { stdout } = await runCli(['logs', '--from', dir]);
@@ -96,7 +96,7 @@ test('a killed archiver loses no lines once it is restarted', async () => {
   first.kill('SIGKILL');
   await once(first, 'exit');
   const kept = await archived();
-  expect(kept).toEqual(inARow(kept.length));
+  expect(kept).toEqual(consecutive(kept.length));
 
   const second = spawn(process.execPath, args, { env: plainEnvironment() });
   await eventually(async () => expect((await archived()).length).toBeGreaterThan(kept.length + 1_000), 30_000);
@@ -104,5 +104,5 @@ test('a killed archiver loses no lines once it is restarted', async () => {
   second.kill('SIGINT');
   expect(await once(second, 'exit')).toEqual([130, null]);
   const all = await archived();
-  expect(all).toEqual(inARow(all.length));
+  expect(all).toEqual(consecutive(all.length));
 });

@@ -9,21 +9,21 @@ import { logs } from '../../../source/commands/logs/logs.ts';
 import { archiveLogs } from '../../../source/commands/logs/logs-archive.ts';
 import type { Engine, LogRange } from '../../../source/engine/types.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
-import { within } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 import { frame } from '../../logs/frame.ts';
 
 /** `[ms after the hour, text, stream]` */
-type Said = readonly [number, string, ('out' | 'err')?];
+type FakeLogLine = readonly [number, string, ('out' | 'err')?];
 
 const hour = Date.UTC(2026, 10, 23, 21);
-const bytes = ([ms, text, kind = 'out']: Said): Buffer =>
+const bytes = ([ms, text, kind = 'out']: FakeLogLine): Buffer =>
   frame(kind, Buffer.from(`${new Date(hour + ms).toISOString().slice(0, -1)}456789Z ${text}\n`));
 /** The line's time in epoch ms, including the sub-millisecond part of its timestamp. */
-const timeOf = ([ms]: Said): number => hour + ms + 0.456789;
+const timeOf = ([ms]: FakeLogLine): number => hour + ms + 0.456789;
 const secondsOf = (moment: string | undefined) => (moment === undefined ? null : Number(moment) * 1_000);
 
 /** A fake engine that stores logs and streams new lines to followers. */
-function engineWith(services: Readonly<Record<string, readonly Said[]>>, refused: readonly string[] = []) {
+function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, refused: readonly string[] = []) {
   const said = new Map(Object.entries(services).map(([service, lines]) => [service, [...lines]]));
   const open: { id: string; stream: PassThrough }[] = [];
   const asked: (LogRange & { readonly id: string })[] = [];
@@ -51,7 +51,7 @@ function engineWith(services: Readonly<Record<string, readonly Said[]>>, refused
     connect: engine.connect,
     asked,
     /** Appends a line to a service's log and sends it to its followers. */
-    say(service: string, line: Said) {
+    say(service: string, line: FakeLogLine) {
       said.get(service)?.push(line);
       for (const { id, stream } of open) if (id === service && !stream.destroyed) stream.write(bytes(line));
     },
@@ -88,7 +88,7 @@ const two = {
     [2_001, '    at line 3', 'err'],
     [4_000, 'INFO: on it goes'],
   ],
-} as const satisfies Record<string, Said[]>;
+} as const satisfies Record<string, FakeLogLine[]>;
 
 test('the lines of all services are sorted by time and prefixed with the service name', async () => {
   const { code, text } = run(engineWith(two).connect);
@@ -155,7 +155,7 @@ test('only the named services are printed, and an unknown one is rejected with t
 });
 
 test('lines go into a pipe unchanged, and --no-color strips their escape sequences', async () => {
-  const services = { web: [[1, '\x1b[31mred\x1b[0m \x07 bell']] } as const satisfies Record<string, Said[]>;
+  const services = { web: [[1, '\x1b[31mred\x1b[0m \x07 bell']] } as const satisfies Record<string, FakeLogLine[]>;
   const kept = run(engineWith(services).connect); // no colours are added, as for any pipe
   await kept.code;
   expect(kept.text.out).toBe('web | \x1b[31mred\x1b[0m \x07 bell\n');
@@ -166,7 +166,7 @@ test('lines go into a pipe unchanged, and --no-color strips their escape sequenc
 
 test('past lines are followed by live lines without gaps or duplicates, until interrupted', async () => {
   const began = Date.now() - hour;
-  const past = Array.from({ length: 300 }, (_, index): Said => [began - 6_000 + 20 * index, `${index}`]);
+  const past = Array.from({ length: 300 }, (_, index): FakeLogLine => [began - 6_000 + 20 * index, `${index}`]);
   const engine = engineWith({ web: past });
   const { code, text, interrupted } = run(engine.connect, { follow: true });
   await expect.poll(() => engine.following()).toBe(1);
@@ -179,7 +179,7 @@ test('past lines are followed by live lines without gaps or duplicates, until in
 });
 
 test('an unreadable log does not block the others, which are printed in full before the command fails', async () => {
-  const lines = Array.from({ length: 20_000 }, (_, index): Said => [index, `${index}`]);
+  const lines = Array.from({ length: 20_000 }, (_, index): FakeLogLine => [index, `${index}`]);
   const { code, text } = run(engineWith({ mute: [], web: lines }, ['mute']).connect);
   await expect(code).rejects.toMatchObject({ kind: 'rejected', message: 'not all logs could be read' });
   expect(text.out).toBe(lines.map(([, line]) => `web  | ${line}\n`).join(''));
@@ -193,7 +193,7 @@ test('an unreadable log is reported once while the others are followed', async (
   const began = performance.now();
   engine.say('web', [Date.now() - hour, 'new']);
   await expect.poll(() => text.out).toBe('web  | past\nweb  | new\n');
-  within(performance.now() - began, 2_500); // shorter than the wait for a silent source
+  expectWithinMs(performance.now() - began, 2_500); // shorter than the wait for a silent source
   interrupted.abort();
   expect(await code).toBe(130);
   expect(text.said).toEqual(["the log of mute can't be read: its driver keeps nothing"]);
@@ -220,7 +220,7 @@ test('a full disk on the output is reported as an error', async () => {
 
 test('a service whose past lines arrive late is awaited before newer lines of others are printed', async () => {
   const began = Date.now() - hour;
-  const past: Record<string, { said: Said; afterMs: number }> = {
+  const past: Record<string, { said: FakeLogLine; afterMs: number }> = {
     busy: { said: [began - 1_000, 'newer'], afterMs: 0 },
     slow: { said: [began - 2_000, 'older'], afterMs: 400 },
   };
@@ -293,7 +293,7 @@ test('a regular expression with catastrophic backtracking ends the command with 
 test('an archive resumes where it ended and reads back the same as the engine’s logs', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const services = { redis1: [...two.redis1] as Said[], web: [...two.web] as Said[] };
+  const services = { redis1: [...two.redis1] as FakeLogLine[], web: [...two.web] as FakeLogLine[] };
   const said: string[] = [];
   const archive = async () =>
     archiveLogs({
@@ -376,7 +376,7 @@ test('a multi-file archive resumes without duplicates, even if all lines fall wi
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const lines = Array.from(
     { length: 6_000 },
-    (_, index): Said => [Math.floor(index / 10), `${index} ${'x'.repeat(500)}`],
+    (_, index): FakeLogLine => [Math.floor(index / 10), `${index} ${'x'.repeat(500)}`],
   );
   for (const flags of [{ archiveSize: 2 ** 20 }, {}]) {
     const code = archiveLogs({

@@ -5,10 +5,10 @@ import { wantsDemo } from '../../../source/commands/recording/offer-demo.ts';
 async function answered(typed: string, end = false): Promise<{ yes: boolean; shown: string }> {
   const input = new PassThrough();
   const output = new PassThrough();
-  const asked = wantsDemo(input, output);
+  const prompt = wantsDemo(input, output);
   if (end) input.end(typed);
   else input.write(typed);
-  const yes = await asked;
+  const yes = await prompt;
   return { yes, shown: String(output.read()) };
 }
 

@@ -1,24 +1,24 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { CommandMeans } from '../../../source/commands/command-means.ts';
+import type { CommandDependencies } from '../../../source/commands/command-means.ts';
 import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
-import { drillsFrom } from '../../../source/commands/recording/recording-results.ts';
+import { printRecordedDrills } from '../../../source/commands/recording/recording-results.ts';
 import { openReplay } from '../../../source/commands/recording/replay.ts';
-import { keepReport } from '../../../source/drills/report/history.ts';
+import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { systemClock } from '../../../source/ui/frame/use-view.ts';
 import { patroniLeaderKill, redisFailover } from '../../helpers/drill-reports.ts';
-import { newPath, recorderAt, seenAt } from '../../monitor/recordings.ts';
+import { healthySnapshotAfter, recorderAt, tempRecordingPath } from '../../monitor/recordings.ts';
 
 /** Makes a recording during which these drill reports are saved, as a drill process would save them. */
 async function recorded(...reports: readonly DrillReport[]): Promise<string> {
-  const path = newPath();
-  const env = { XDG_STATE_HOME: newPath('state') };
+  const path = tempRecordingPath();
+  const env = { XDG_STATE_HOME: tempRecordingPath('state') };
   const { recorder, publish } = recorderAt(path, { drillReports: watchDrillReports(env, () => 'paws') });
-  publish(seenAt(0));
+  publish(healthySnapshotAfter(0));
   const old = new Date(Date.now() - 86_400_000).toISOString();
-  await keepReport(env, 'paws', { ...patroniLeaderKill, startedAt: old, endedAt: old });
-  for (const report of reports) await keepReport(env, 'paws', report);
+  await saveDrillReport(env, 'paws', { ...patroniLeaderKill, startedAt: old, endedAt: old });
+  for (const report of reports) await saveDrillReport(env, 'paws', report);
   await recorder.stop();
   return path;
 }
@@ -31,21 +31,21 @@ const inAMoment = (report: DrillReport): DrillReport => {
 
 async function printed(path: string, flags: Partial<Flags>, ...words: readonly string[]) {
   const [out, err]: [string[], string[]] = [[], []];
-  const means = {
+  const dependencies = {
     flags: { ...defaultFlags, ...flags },
     words,
     stdout: { color: false, width: 100, write: async (text: string) => void out.push(text) },
     stderr: { write: (text: string) => void err.push(text) },
-  } as unknown as CommandMeans;
-  return { code: await drillsFrom(path, means), out: out.join(''), err: err.join('') };
+  } as unknown as CommandDependencies;
+  return { code: await printRecordedDrills(path, dependencies), out: out.join(''), err: err.join('') };
 }
 
 test('a recording contains the drills that ended during it, but not earlier ones', async () => {
   const reports = [inAMoment(patroniLeaderKill), inAMoment(redisFailover)];
   const path = await recorded(...reports);
-  const told = await printed(path, { history: true });
-  expect([told.code, told.err]).toEqual([0, '']);
-  expect(told.out.match(/· 1 run ·/g)?.length).toBe(2);
+  const result = await printed(path, { history: true });
+  expect([result.code, result.err]).toEqual([0, '']);
+  expect(result.out.match(/· 1 run ·/g)?.length).toBe(2);
   expect((await printed(path, { history: true }, 'redis-failover')).out).not.toContain('patroni-leader-kill');
   const json = await printed(path, { json: true }, 'patroni-leader-kill');
   expect(JSON.parse(json.out)).toEqual(reports[0]);

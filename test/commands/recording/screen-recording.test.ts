@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { endRecording, screenRecording } from '../../../source/commands/recording/screen-recording.ts';
+import { createScreenRecording, endRecording } from '../../../source/commands/recording/screen-recording.ts';
 import { createStore } from '../../../source/monitor/store.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
 import { viewOf } from '../../screens/screen.ts';
@@ -23,10 +23,10 @@ function recordingOf(project = 'paws') {
   const store = createStore();
   store.publish(viewOf());
   const env = { XDG_STATE_HOME: home };
-  const recording = screenRecording({ env, store, project: () => project, version: '1.0.0', now: () => now });
+  const recording = createScreenRecording({ env, store, project: () => project, version: '1.0.0', now: () => now });
   onTestFinished(() => recording.stop());
   const told: (string | null)[] = [];
-  recording.subscribe((trouble) => told.push(trouble));
+  recording.subscribe((problem) => told.push(problem));
   return { recording, store, told, folder: join(home, 'paws-top', project, 'recordings') };
 }
 
@@ -68,12 +68,12 @@ test('deleting the file stops the recording with a message, and the next recordi
 
 test('on exit the recording’s path is printed, and nothing if there was no recording', async () => {
   const { recording } = recordingOf();
-  const said: string[] = [];
-  await endRecording(recording, (line) => said.push(line));
-  expect(said).toEqual([]);
+  const messages: string[] = [];
+  await endRecording(recording, (line) => messages.push(line));
+  expect(messages).toEqual([]);
   const path = await recording.start();
-  await endRecording(recording, (line) => said.push(line));
-  expect(said).toEqual([`recorded to ${path}`]);
+  await endRecording(recording, (line) => messages.push(line));
+  expect(messages).toEqual([`recorded to ${path}`]);
   expect(recording.state()).toBeNull();
 });
 

@@ -7,13 +7,13 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { etcdSnapshot } from '../../../source/systems/etcd/actions/snapshot.ts';
-import type { Seen } from '../../../source/systems/kit/types.ts';
+import type { StackState } from '../../../source/systems/kit/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { inside, sql } from '../../helpers/drill.ts';
+import { execInService, sql } from '../../helpers/drill.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
-import { containerOf, ensureStack, eventually, healthy, ours, status } from '../../helpers/stack.ts';
-import { withMeans } from '../../helpers/stack-means.ts';
-import { within } from '../../helpers/within.ts';
+import { containerOf, ensureStack, eventually, projectArgs, status, waitUntilHealthy } from '../../helpers/stack.ts';
+import { withActionDependencies } from '../../helpers/stack-means.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 let folder: string;
 let leader: string;
@@ -25,16 +25,16 @@ beforeAll(async () => {
   const { patroni } = (await status()).report;
   leader = patroni?.leader ?? '';
   others = (patroni?.members ?? []).map(({ name }) => name).filter((name) => name !== leader);
-  await tidy();
+  await cleanUp();
 });
 
 afterAll(async () => {
   await rm(folder, { recursive: true });
-  await tidy();
+  await cleanUp();
 });
 
 /** Removes the test's objects, including leftovers of an interrupted run. */
-async function tidy(): Promise<void> {
+async function cleanUp(): Promise<void> {
   await sql(leader, 'drop schema if exists mine, strange cascade; drop extension if exists hstore');
   await sql(
     leader,
@@ -57,18 +57,18 @@ const comparable = (dump: string): string =>
 
 /** Runs a statement in the application's database, as the superuser. */
 const inDatabase = (member: string, statement: string): Promise<string> =>
-  inside(
+  execInService(
     member,
     `PGPASSWORD=$PATRONI_SUPERUSER_PASSWORD psql -XAtq -h 127.0.0.1 -U "$PATRONI_SUPERUSER_USERNAME" -d paws -c "${statement}"`,
   );
-const paws = (...args: readonly string[]) => runCli([...args, ...ours]);
+const paws = (...args: readonly string[]) => runCli([...args, ...projectArgs]);
 /** Counts the exclusive table locks. */
 const locks = () =>
   inDatabase(leader, "select count(*) from pg_locks where mode = 'AccessExclusiveLock' and relation is not null");
 const rows = 'select count(*), md5(string_agg(name, chr(44) order by id)) from wares';
 
 test('dropped data is restored from a backup, and replication and passwords are unchanged', async () => {
-  await tidy(); // clean up in case an earlier attempt timed out
+  await cleanUp(); // clean up in case an earlier attempt timed out
   for (const file of await readdir(folder)) await rm(join(folder, file));
   await inDatabase(
     leader,
@@ -112,7 +112,7 @@ test('dropped data is restored from a backup, and replication and passwords are 
   }
   // The application can still log in from another container, and the replicas can still reconnect.
   const login = 'PGPASSWORD=$PAWS_APP_PASSWORD psql -XAtq -U paws -d paws -c "select current_user"';
-  expect(await inside(others[0] ?? '', `${login} -h ${leader}`)).toBe('paws');
+  expect(await execInService(others[0] ?? '', `${login} -h ${leader}`)).toBe('paws');
   await sql(leader, 'select pg_terminate_backend(pid) from pg_stat_replication');
   await eventually(
     async () =>
@@ -123,7 +123,7 @@ test('dropped data is restored from a backup, and replication and passwords are 
   expect(await paws('backup', second)).toMatchObject({ code: 0 });
   expect(comparable(readFileSync(second, 'utf8'))).toBe(comparable(text));
   expect((await readdir(folder)).toSorted()).toEqual(['other.sql', 'paws.sql.gz', 'second.sql']);
-  await healthy();
+  await waitUntilHealthy();
 });
 
 test('Ctrl+C during a backup leaves no file and no running pg_dump in the container', async () => {
@@ -133,14 +133,18 @@ test('Ctrl+C during a backup leaves no file and no running pg_dump in the contai
   );
   await eventually(async () => ((await locks()) === '1' ? true : null), 5_000);
   const path = join(folder, 'interrupted.sql');
-  const child = spawn(process.execPath, [cli, 'backup', path, ...ours], { env: plainEnvironment(), stdio: 'ignore' });
+  const child = spawn(process.execPath, [cli, 'backup', path, ...projectArgs], {
+    env: plainEnvironment(),
+    stdio: 'ignore',
+  });
   const exit = once(child, 'exit');
-  const dumping = async (how: boolean) => ((await inside(leader, 'pgrep pg_dump || true')) !== '') === how || null;
+  const dumping = async (expected: boolean) =>
+    ((await execInService(leader, 'pgrep pg_dump || true')) !== '') === expected || null;
   await eventually(() => dumping(true), 10_000);
   const asked = performance.now();
   child.kill('SIGINT');
   expect(await exit).toEqual([130, null]);
-  within(performance.now() - asked, 1_000);
+  expectWithinMs(performance.now() - asked, 1_000);
   expect((await readdir(folder)).filter((name) => name.startsWith('interrupted'))).toEqual([]);
   await eventually(() => dumping(false), 2_000);
   await sql(
@@ -152,19 +156,19 @@ test('Ctrl+C during a backup leaves no file and no running pg_dump in the contai
 
 test('etcdutl accepts a saved etcd snapshot', async () => {
   const path = join(folder, 'etcd.db');
-  const said = await withMeans(async (means) => {
-    const isWell = ({ report }: Seen) => report.etcd?.verdict === 'ok';
-    const seen = await means.until(isWell, { deadlineMs: 20_000, what: 'etcd is ok' });
+  const message = await withActionDependencies(async (dependencies) => {
+    const isHealthy = ({ report }: StackState) => report.etcd?.verdict === 'ok';
+    const seen = await dependencies.until(isHealthy, { deadlineMs: 20_000, what: 'etcd is ok' });
     const target = { name: 'etcd', system: 'etcd', member: null, container: null } as const;
-    const given = { targets: [target], input: path, seen, means };
+    const given = { targets: [target], input: path, seen, means: dependencies };
     return etcdSnapshot.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });
   });
-  expect(said).toMatch(/^etcd\.db: .* its digest is right$/);
+  expect(message).toMatch(/^etcd\.db: .* its digest is right$/);
   const container = await containerOf('etcd1');
   const exec = await container.exec({ Cmd: ['sh', '-c', 'cat > /tmp/etcd.db'], AttachStdin: true, AttachStdout: true });
   const stream = await exec.start({ hijack: true, stdin: true });
   stream.resume().end(readFileSync(path));
   await new Promise((resolve) => stream.once('close', resolve));
-  const status = await inside('etcd1', 'etcdutl snapshot status /tmp/etcd.db -w json; rm /tmp/etcd.db');
+  const status = await execInService('etcd1', 'etcdutl snapshot status /tmp/etcd.db -w json; rm /tmp/etcd.db');
   expect(JSON.parse(status)).toMatchObject({ totalKey: expect.any(Number), totalSize: expect.any(Number) });
 });

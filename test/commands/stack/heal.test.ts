@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { type Healing, heal, healAtStart } from '../../../source/commands/stack/heal.ts';
-import { noteHealed } from '../../../source/drills/journal/healed-log.ts';
+import { type HealCommandOptions, heal, healAtStart } from '../../../source/commands/stack/heal.ts';
+import { appendHealedRecord } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { thisProcess } from '../../../source/drills/journal/owner.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
-import { entryWith, ownState } from '../../drills/journal-entries.ts';
+import { entryWith, tempStateEnv } from '../../drills/journal-entries.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -14,10 +14,10 @@ const later = Date.now() + 3_600_000;
 const paused = (project: string): JournalEntry =>
   entryWith({ project, deadlineAt: later, undo: [{ op: 'unpause', container: 'c', name: `patroni2 of ${project}` }] });
 
-async function broken(entries: readonly JournalEntry[], parts: Partial<Healing> = {}) {
-  const env = ownState();
+async function withJournal(entries: readonly JournalEntry[], parts: Partial<HealCommandOptions> = {}) {
+  const env = tempStateEnv();
   for (const entry of entries) await openJournal({ env, project: entry.project }).write(entry);
-  const healing: Healing = {
+  const healing: HealCommandOptions = {
     env,
     project: null,
     connect: fakeEngine([]).connect,
@@ -42,26 +42,26 @@ async function broken(entries: readonly JournalEntry[], parts: Partial<Healing> 
 }
 
 test('heal undoes and lists the faults of every project, including those of a running drill', async () => {
-  const { run, out, left } = await broken([paused('bank'), { ...paused('shop'), owner: await thisProcess() }]);
+  const { run, out, left } = await withJournal([paused('bank'), { ...paused('shop'), owner: await thisProcess() }]);
   expect(await run()).toBe(0);
   expect(out).toEqual(['patroni2 of bank unpaused\n', 'patroni2 of shop unpaused\n']);
   expect(await left()).toEqual([]);
 });
 
 test('heal of one project leaves the others alone', async () => {
-  const { run, left } = await broken([paused('bank'), paused('shop')], { project: 'shop' });
+  const { run, left } = await withJournal([paused('bank'), paused('shop')], { project: 'shop' });
   expect(await run()).toBe(0);
   expect(await left()).toEqual(['bank']);
 });
 
 test('heal reports that there is nothing to heal without connecting to the engine', async () => {
-  const { run, out } = await broken([], { connect: () => Promise.reject(new Error('asked')) });
+  const { run, out } = await withJournal([], { connect: () => Promise.reject(new Error('asked')) });
   expect(await run()).toBe(0);
   expect(out).toEqual(['nothing to heal\n']);
 });
 
 test('heal reports an entry that was already undone', async () => {
-  const { run, out } = await broken([paused('shop')], { mend: async () => null });
+  const { run, out } = await withJournal([paused('shop')], { mend: async () => null });
   expect(await run()).toBe(0);
   expect(out).toEqual(['nothing was left to undo; one entry taken out of the journal\n']);
 });
@@ -70,7 +70,7 @@ test.each([
   ['no-engine', 69],
   ['rejected', 1],
 ] as const)('when the undo fails with %s, heal exits with %i', async (kind, code) => {
-  const { run, out, complaints, left } = await broken([paused('shop')], {
+  const { run, out, complaints, left } = await withJournal([paused('shop')], {
     mend: () => Promise.reject(new StackError(kind, 'it said no')),
   });
   expect(await run()).toBe(code);
@@ -80,7 +80,7 @@ test.each([
 });
 
 test('at startup, leftover faults are undone and logged, and a running drill is left alone', async () => {
-  const { atStart, complaints, left } = await broken([
+  const { atStart, complaints, left } = await withJournal([
     paused('bank'),
     { ...paused('shop'), owner: await thisProcess() },
   ]);
@@ -90,7 +90,7 @@ test('at startup, leftover faults are undone and logged, and a running drill is 
 });
 
 test('at startup with healing disabled, leftover faults are only listed', async () => {
-  const { atStart, complaints, left } = await broken([
+  const { atStart, complaints, left } = await withJournal([
     paused('bank'),
     { ...paused('shop'), owner: await thisProcess() },
   ]);
@@ -100,7 +100,7 @@ test('at startup with healing disabled, leftover faults are only listed', async 
 });
 
 test('at startup, a fault that cannot be undone is reported and does not abort the command', async () => {
-  const { atStart, complaints } = await broken([paused('shop')], {
+  const { atStart, complaints } = await withJournal([paused('shop')], {
     connect: () => Promise.reject(new StackError('no-engine', 'no container engine answers')),
   });
   expect((await atStart({ heal: true })).map(({ project }) => project)).toEqual(['shop']);
@@ -108,15 +108,19 @@ test('at startup, a fault that cannot be undone is reported and does not abort t
 });
 
 test('at startup, a fault that the watchdog has undone is reported once', async () => {
-  const { env, atStart, complaints } = await broken([paused('shop')]);
-  await noteHealed(env, { at: new Date(2020, 9, 23, 21, 4, 30).getTime(), project: 'shop', text: 'etcd1 started' });
+  const { env, atStart, complaints } = await withJournal([paused('shop')]);
+  await appendHealedRecord(env, {
+    at: new Date(2020, 9, 23, 21, 4, 30).getTime(),
+    project: 'shop',
+    text: 'etcd1 started',
+  });
   await atStart({ heal: false });
   await atStart({ heal: false });
   expect(complaints).toEqual(['healed in "shop" at Fri Oct 23 2020 21:04 by the dead-man: etcd1 started']);
 });
 
 test('with --read-only, heal changes nothing and explains why', async () => {
-  const { env, left } = await broken([paused('bank')]);
+  const { env, left } = await withJournal([paused('bank')]);
   const cli = join(import.meta.dirname, '../../../source/cli.ts');
   const { code, stderr } = await runCli([cli, 'heal', '--read-only'], { command: process.execPath, env });
   expect({ code, stderr }).toEqual({ code: 64, stderr: expect.stringMatching(/^paws-top: with --read-only nothing/) });

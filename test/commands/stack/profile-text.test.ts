@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ProfilePlan } from '../../../source/actions/profile/types.ts';
-import { profileText } from '../../../source/commands/stack/profile-text.ts';
+import { formatProfilePlan } from '../../../source/commands/stack/profile-text.ts';
 
 const plain = { color: false, ascii: false, width: 60 };
 const plan: ProfilePlan = {
@@ -23,7 +23,7 @@ const plan: ProfilePlan = {
 };
 
 test('a plan lists its effects and its steps, and does not wrap the requests', () => {
-  expect(profileText(plan, plain)).toBe(`full → minimal
+  expect(formatProfilePlan(plan, plain)).toBe(`full → minimal
   - writes to Postgres fail for about 2 s, which is as long
     as a switchover takes
   - memory: frees 128M; this machine has 4.0G left
@@ -35,16 +35,16 @@ steps
 });
 
 test('unmet preconditions are listed last', () => {
-  const text = profileText({ ...plan, missing: ['redis2 is paused: resume it first'] }, plain);
+  const text = formatProfilePlan({ ...plan, missing: ['redis2 is paused: resume it first'] }, plain);
   expect(text.trimEnd().split('\n').slice(-2)).toEqual(['not now', '  - redis2 is paused: resume it first']);
 });
 
 test('an empty plan prints that there is nothing to do', () => {
-  const text = profileText({ ...plan, from: 'minimal', steps: [], effects: [] }, plain);
+  const text = formatProfilePlan({ ...plan, from: 'minimal', steps: [], effects: [] }, plain);
   expect(text.split('\n')[0]).toBe('minimal is whole: nothing to do');
 });
 
 test('memory needs that were not measured are shown as an upper limit', () => {
   const memory = { needsBytes: 2 ** 30, freesBytes: 0, measured: false, availableBytes: null };
-  expect(profileText({ ...plan, memory }, plain)).toContain('memory: needs 1.0G at most\n');
+  expect(formatProfilePlan({ ...plan, memory }, plain)).toContain('memory: needs 1.0G at most\n');
 });

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { createProgress, seconds } from '../../../source/commands/stack/progress.ts';
-import { emulator } from '../../helpers/emulator.ts';
+import { createProgress, formatElapsed } from '../../../source/commands/stack/progress.ts';
+import { createTerminalEmulator } from '../../helpers/emulator.ts';
 
 function plain(env: NodeJS.ProcessEnv = {}, isTTY = false) {
   let time = 0;
@@ -48,13 +48,13 @@ test('without a terminal each change is one line', () => {
 test('without a terminal, long steps print periodic updates and parallel tasks print their result', () => {
   const { progress, at, text } = plain();
   progress.step('engine');
-  const beside = progress.beside('debian');
+  const parallelTask = progress.beside('debian');
   for (let second = 0; second < 25; second++) {
     at(second * 1_000);
     progress.detail(`package ${second}`);
-    beside.detail('');
+    parallelTask.detail('');
   }
-  beside.done('made');
+  parallelTask.done('made');
   progress.done('Docker 99');
   progress.beside('another').done('');
   expect(text()).toBe('engine: package 10\nengine: package 20\ndebian: made (24.0 s)\nengine: Docker 99 (24.0 s)\n');
@@ -69,7 +69,7 @@ test.each([{ CI: 'true' }, { TERM: 'dumb' }])('%j gets plain lines even on a ter
 
 /** Creates a live progress display on an emulated terminal; `text` returns what the user sees. */
 function live(columns: number, env: NodeJS.ProcessEnv = { LANG: 'C.UTF-8' }) {
-  const terminal = emulator(columns, 20);
+  const terminal = createTerminalEmulator(columns, 20);
   const written: string[] = [];
   const output = { isTTY: true, columns, write: (part: string) => written.push(part) };
   let time = 0;
@@ -119,15 +119,15 @@ test('on a terminal, finished steps remain and the running step is redrawn in pl
 test('a parallel task has its own line below the steps, which remains when it is done', async () => {
   const { progress, text } = live(50);
   progress.step('engine');
-  const beside = progress.beside('debian');
-  beside.detail('unpacking perl');
+  const parallelTask = progress.beside('debian');
+  parallelTask.detail('unpacking perl');
   progress.detail('fetching');
   progress.note('a note');
   const lines = (await text()).split('\n');
   expect(lines[0]).toBe('  a note');
   expect(lines[1]).toMatch(/^. engine {3}fetching/);
   expect(lines[2]).toMatch(/^. debian {3}unpacking perl/);
-  beside.done('made');
+  parallelTask.done('made');
   expect((await text()).split('\n')[1]).toMatch(/^✓ debian {3}made/);
   progress.close('done');
   expect((await text()).split('\n')).toHaveLength(3);
@@ -157,5 +157,5 @@ test('no line is longer than the terminal, and without UTF-8 and colour it is pl
 });
 
 test('durations are formatted in seconds or minutes', () => {
-  expect([seconds(340), seconds(12_340), seconds(83_000)]).toEqual(['0.3 s', '12.3 s', '1 min 23 s']);
+  expect([formatElapsed(340), formatElapsed(12_340), formatElapsed(83_000)]).toEqual(['0.3 s', '12.3 s', '1 min 23 s']);
 });

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, expect, test } from 'vitest';
-import { aDump } from '../../actions/a-dump.ts';
+import { sampleDump } from '../../actions/a-dump.ts';
 import { runCli } from '../../helpers/cli.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-restore-file-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -23,7 +23,7 @@ function gzipFile(start: string, filler: string, megabytes: number): string {
   writeFileSync(path, Buffer.concat([gzipSync(start), ...Array.from({ length: megabytes }, () => member)]));
   return path;
 }
-const upTo = (text: string): string => aDump().slice(0, aDump().indexOf(text));
+const upTo = (text: string): string => sampleDump().slice(0, sampleDump().indexOf(text));
 
 test.each([
   ['zeros', '', '\0', /not a dump/],
@@ -43,7 +43,7 @@ test.each([
   const { code, stderr, ms } = await runCli(args, { command: process.execPath, env, timeoutMs: 20_000 });
   expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringMatching(why) });
   expect(Number(readFileSync(peak, 'utf8'))).toBeLessThan(200_000);
-  within(ms, 2_000);
+  expectWithinMs(ms, 2_000);
 });
 
 test('a device is refused without being read', async () => {
@@ -63,5 +63,5 @@ test('Ctrl+C interrupts the validation of a large file', async () => {
   const interruptedAt = performance.now();
   child.kill('SIGINT');
   expect(await exit).toEqual([130, null]);
-  within(performance.now() - interruptedAt, 1_000);
+  expectWithinMs(performance.now() - interruptedAt, 1_000);
 });

@@ -7,11 +7,11 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { etcdService, lastingStack, patroniFile } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 import { cli, plainEnvironment } from '../../helpers/pty.ts';
 
 const project = 'restore-test';
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 services:${etcdService}
   db:

@@ -13,8 +13,8 @@ test('up builds a missing image of a third-party stack, reports a failed build, 
   const file = join(folder, 'compose.yaml');
   const image = `${project}:${process.pid}`;
   writeFileSync(file, `name: ${project}\nservices: { cache: { build: ., image: "${image}", pull_policy: never } }`);
-  const run = (...words: readonly string[]): ReturnType<typeof runCli> =>
-    runCli([...words, '--compose-file', file, '--project', project], { timeoutMs: 100_000 });
+  const run = (...args: readonly string[]): ReturnType<typeof runCli> =>
+    runCli([...args, '--compose-file', file, '--project', project], { timeoutMs: 100_000 });
   const upWith = (line: string): ReturnType<typeof runCli> => {
     writeFileSync(join(folder, 'Dockerfile'), `FROM paws-top/redis\n${line}\n`);
     return run('up');

@@ -6,13 +6,13 @@ import { StackError } from '../../../source/base/errors.ts';
 import { type DownOptions, down } from '../../../source/commands/stack/down.ts';
 import { createProgress } from '../../../source/commands/stack/progress.ts';
 import { type UpOptions, up } from '../../../source/commands/stack/up.ts';
-import { leavingServices } from '../../../source/commands/stack/up-leave.ts';
-import { awaitHealth, rowOf } from '../../../source/commands/stack/up-wait.ts';
+import { findLeavingContainers } from '../../../source/commands/stack/up-leave.ts';
+import { awaitHealth, serviceRowOf } from '../../../source/commands/stack/up-wait.ts';
 import { openComposeProject } from '../../../source/engine/compose/compose.ts';
 import { parseComposeFile, servicesOf } from '../../../source/engine/compose/compose-file.ts';
-import type { Run } from '../../../source/engine/run.ts';
+import type { RunSubprocess } from '../../../source/engine/run.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
-import type { ActionMeans, Seen } from '../../../source/systems/kit/types.ts';
+import type { ActionDependencies, StackState } from '../../../source/systems/kit/types.ts';
 import { containerWith } from '../../engine/containers.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -50,14 +50,14 @@ const member = (service: string, state: State = {}) =>
   });
 
 /** A fake engine with fake CLI commands. `after` lists the containers that exist after `compose up`. */
-function world(
+function fakeDocker(
   before: ContainerDetails[],
   after: ContainerDetails[] = before,
   answers: Record<string, string | number> = {},
 ) {
   const engine = fakeEngine(before);
   const ran: string[] = [];
-  const run: Run = async (argv, options) => {
+  const run: RunSubprocess = async (argv, options) => {
     options?.signal?.throwIfAborted();
     const line = argv.join(' ').replace(/^(\S+ compose) .*--file \S+ /, '$1 ');
     ran.push(line);
@@ -73,8 +73,8 @@ function world(
   return { engine, run, changed };
 }
 
-type World = ReturnType<typeof world>;
-const base = ({ engine, run }: World) => ({
+type FakeDocker = ReturnType<typeof fakeDocker>;
+const base = ({ engine, run }: FakeDocker) => ({
   project: 'theirs',
   composeFile: join(folder, 'compose.yaml'),
   host: null,
@@ -91,38 +91,39 @@ const base = ({ engine, run }: World) => ({
     throw new StackError('precondition', 'nobody can be moved here');
   },
 });
-const upWith = (its: World, change: Partial<UpOptions> = {}) =>
-  up({ ...base(its), profile: 'small', install: false, ...change });
-const downWith = (its: World, change: Partial<DownOptions> = {}) => down({ ...base(its), volumes: false, ...change });
+const upWith = (fake: FakeDocker, change: Partial<UpOptions> = {}) =>
+  up({ ...base(fake), profile: 'small', install: false, ...change });
+const downWith = (fake: FakeDocker, change: Partial<DownOptions> = {}) =>
+  down({ ...base(fake), volumes: false, ...change });
 
 test('up starts missing containers and waits until they are healthy', async () => {
-  const its = world([], [member('db')]);
-  expect(await upWith(its)).toBe(0);
-  expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
+  const fake = fakeDocker([], [member('db')]);
+  expect(await upWith(fake)).toBe(0);
+  expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('db: healthy\n');
   expect(stderr).toMatch(/theirs \(small\) is up: 1 container\n$/);
 });
 
 test('up reports the containers that it recreates', async () => {
-  const its = world([member('db')], undefined, {
+  const fake = fakeDocker([member('db')], undefined, {
     'docker compose --profile small --dry-run create': ' DRY-RUN MODE -  Container theirs-db-1  Recreate\n',
   });
-  expect(await upWith(its)).toBe(0);
+  expect(await upWith(fake)).toBe(0);
   expect(stderr).toContain('db is made anew: the compose file or the image has changed\n');
-  expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
+  expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
 });
 
 test('paused members are resumed before Compose runs, and this is reported', async () => {
-  const its = world([member('db', { state: 'paused' })], [member('db')]);
-  expect(await upWith(its)).toBe(0);
-  expect(its.changed()[0]).toBe('docker unpause id-db');
+  const fake = fakeDocker([member('db', { state: 'paused' })], [member('db')]);
+  expect(await upWith(fake)).toBe(0);
+  expect(fake.changed()[0]).toBe('docker unpause id-db');
   expect(stderr).toContain('resuming db');
 });
 
 test('members outside the profile are removed one at a time once the others are healthy, and their volumes are kept', async () => {
-  const its = world([member('db'), member('db2'), member('web'), member('stranger')]);
-  expect(await upWith(its)).toBe(0);
-  expect(its.changed().slice(1)).toEqual([
+  const fake = fakeDocker([member('db'), member('db2'), member('web'), member('stranger')]);
+  expect(await upWith(fake)).toBe(0);
+  expect(fake.changed().slice(1)).toEqual([
     'docker stop theirs-web-1',
     'docker rm theirs-web-1',
     'docker stop theirs-db2-1',
@@ -131,14 +132,14 @@ test('members outside the profile are removed one at a time once the others are 
 });
 
 test('an unhealthy member does not block its own removal, and readiness is checked after it is gone', async () => {
-  const its = world([member('db'), member('db2', { health: 'unhealthy' })]);
-  const existing = async () => (await (await its.engine.connect()).list()).map(({ container }) => container.service);
+  const fake = fakeDocker([member('db'), member('db2', { health: 'unhealthy' })]);
+  const existing = async () => (await (await fake.engine.connect()).list()).map(({ container }) => container.service);
   const judged: unknown[] = [];
   const ready = async () => {
     judged.push(await existing());
     return { done: true, lines: [] };
   };
-  expect(await upWith(its, { ready })).toBe(0);
+  expect(await upWith(fake, { ready })).toBe(0);
   expect(judged).toEqual([['db']]);
 });
 
@@ -147,7 +148,7 @@ const labelled = (service: string, system: string, state: State = {}) => {
   return { ...rest, labels: { ...labels, 'paws-top.system': system } };
 };
 /** Fake action dependencies for a stack that needs no switchover. `asked` records the projects they were opened for. */
-function standingStill(its: World) {
+function noSwitchoverDependencies(fake: FakeDocker) {
   const asked: string[] = [];
   const seen = {
     report: {
@@ -160,19 +161,19 @@ function standingStill(its: World) {
       verdict: { level: 'ok' },
     },
     snapshot: { stack: 'theirs', containers: [{ name: 'theirs-db-1', service: 'db', state: 'running' }] },
-  } as unknown as Seen;
+  } as unknown as StackState;
   const openMeans = async (project: string) => {
     asked.push(project);
-    const engine = await its.engine.connect();
+    const engine = await fake.engine.connect();
     const composeFile = join(folder, 'compose.yaml');
-    const { env } = base(its);
-    const means: ActionMeans = {
+    const { env } = base(fake);
+    const means: ActionDependencies = {
       engine,
       env,
       project,
-      cli: (argv, options) => its.run(['docker', ...argv], options),
+      cli: (argv, options) => fake.run(['docker', ...argv], options),
       access: async () => [],
-      containers: engine.list as ActionMeans['containers'],
+      containers: engine.list as ActionDependencies['containers'],
       seen: () => seen,
       async until(fulfilled, { what }) {
         if (fulfilled(seen)) return seen;
@@ -192,117 +193,119 @@ function standingStill(its: World) {
 }
 
 test('removing members that could be leaders runs as a profile change', async () => {
-  const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
-  const { asked, openMeans } = standingStill(its);
-  expect(await upWith(its, { openMeans })).toBe(0);
+  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
+  const { asked, openMeans } = noSwitchoverDependencies(fake);
+  expect(await upWith(fake, { openMeans })).toBe(0);
   expect(asked).toEqual(['theirs']);
-  expect(its.changed().slice(1)).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
+  expect(fake.changed().slice(1)).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
 });
 
 test('if the switchover fails, no member is removed and the reason is reported', async () => {
-  const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
-  expect(await upWith(its)).toBe(1);
-  expect(its.changed()).toEqual(['docker compose --profile small up --detach']);
+  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
+  expect(await upWith(fake)).toBe(1);
+  expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
   expect(stderr).toContain('nobody can be moved here');
 });
 
 test('a stopped member is removed without a switchover', async () => {
-  const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni', { state: 'exited', exitCode: 0 })]);
-  expect(await upWith(its)).toBe(0);
-  expect(its.changed()).toContain('docker rm theirs-db2-1');
+  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni', { state: 'exited', exitCode: 0 })]);
+  expect(await upWith(fake)).toBe(0);
+  expect(fake.changed()).toContain('docker rm theirs-db2-1');
 });
 
 test('down moves leadership to the members that every profile has, and stops the others first', async () => {
-  const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni'), member('web')], [], { 'docker ps': 'id' });
-  const { asked, openMeans } = standingStill(its);
-  expect(await downWith(its, { openMeans })).toBe(0);
+  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni'), member('web')], [], {
+    'docker ps': 'id',
+  });
+  const { asked, openMeans } = noSwitchoverDependencies(fake);
+  expect(await downWith(fake, { openMeans })).toBe(0);
   expect(asked).toEqual(['theirs']);
-  expect(its.changed().slice(0, 2)).toEqual([
+  expect(fake.changed().slice(0, 2)).toEqual([
     'docker stop id-db2 id-web',
     'docker compose --profile small --profile large down --remove-orphans',
   ]);
 });
 
 test('down continues if the switchover fails, and explains the consequence', async () => {
-  const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
-  expect(await downWith(its)).toBe(0);
+  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
+  expect(await downWith(fake)).toBe(0);
   expect(stderr).toMatch(/not moved \(nobody can be moved here\); .* will start others too/);
-  expect(its.changed()[0]).toMatch(/ down --remove-orphans$/);
+  expect(fake.changed()[0]).toMatch(/ down --remove-orphans$/);
 });
 
 test('down does no switchover with --volumes or for the smallest profile', async () => {
-  const its = world([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
-  const { asked, openMeans } = standingStill(its);
-  await downWith(its, { openMeans, volumes: true });
-  await downWith(world([labelled('db', 'patroni')], [], { 'docker ps': 'id' }), { openMeans });
+  const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
+  const { asked, openMeans } = noSwitchoverDependencies(fake);
+  await downWith(fake, { openMeans, volumes: true });
+  await downWith(fakeDocker([labelled('db', 'patroni')], [], { 'docker ps': 'id' }), { openMeans });
   expect(asked).toEqual([]);
 });
 
 test('up exits with 1 if the stack is unhealthy after members were removed', async () => {
-  const its = world([member('db'), member('db2')]);
+  const fake = fakeDocker([member('db'), member('db2')]);
   const ready = async () => ({ done: false, lines: ['no leader'] });
-  expect(await upWith(its, { ready, deadlineMs: 0 })).toBe(1);
-  expect(its.changed()).toContain('docker rm theirs-db2-1');
+  expect(await upWith(fake, { ready, deadlineMs: 0 })).toBe(1);
+  expect(fake.changed()).toContain('docker rm theirs-db2-1');
   expect(stderr).toContain('no leader');
 });
 
 test('an unknown profile is a usage error before anything is done', async () => {
-  const its = world([]);
-  await expect(upWith(its, { profile: 'huge' })).rejects.toMatchObject({
+  const fake = fakeDocker([]);
+  await expect(upWith(fake, { profile: 'huge' })).rejects.toMatchObject({
     kind: 'usage',
     message: expect.stringContaining('small, large'),
   });
-  expect(its.engine.calls.connect).toBe(0);
+  expect(fake.engine.calls.connect).toBe(0);
 });
 
 test('a Compose failure exits with 1 and shows the Compose error', async () => {
-  const its = world([], [], { 'docker compose --profile small up': 1 });
-  expect(await upWith(its)).toBe(1);
+  const fake = fakeDocker([], [], { 'docker compose --profile small up': 1 });
+  expect(await upWith(fake)).toBe(1);
   expect(stderr).toContain('starting the containers failed: it went wrong');
 });
 
 test('a stack that is not healthy in time exits with 1 and shows the last log lines of the unhealthy containers', async () => {
-  const sick = { ...member('db', { health: 'unhealthy' }), env: { DB_PASSWORD: 'hush' } };
-  const its = world([], [sick], { 'docker logs': 'using hush\nbroken' });
-  expect(await upWith(its, { deadlineMs: 0 })).toBe(1);
+  const unhealthy = { ...member('db', { health: 'unhealthy' }), env: { DB_PASSWORD: 'hush' } };
+  const fake = fakeDocker([], [unhealthy], { 'docker logs': 'using hush\nbroken' });
+  expect(await upWith(fake, { deadlineMs: 0 })).toBe(1);
   expect(stderr).toContain('db: unhealthy\n  using ***\n  broken\n');
 });
 
 test('a custom readiness check takes precedence over container health', async () => {
-  const its = world([], [member('db', { health: 'starting' })]);
-  let looks = 0;
-  const ready = async () => ({ done: ++looks === 2, lines: ['no leader yet'] });
-  expect(await upWith(its, { ready })).toBe(0);
-  expect(looks).toBe(2);
+  const fake = fakeDocker([], [member('db', { health: 'starting' })]);
+  let checks = 0;
+  const ready = async () => ({ done: ++checks === 2, lines: ['no leader yet'] });
+  expect(await upWith(fake, { ready })).toBe(0);
+  expect(checks).toBe(2);
 });
 
 test('Ctrl+C interrupts up immediately while it is waiting', async () => {
-  const its = world([], [member('db', { health: 'starting' })]);
+  const fake = fakeDocker([], [member('db', { health: 'starting' })]);
   const controller = new AbortController();
   const ready = async () => {
     controller.abort(new Error('interrupted'));
     return { done: false, lines: [] };
   };
-  expect(await upWith(its, { ready, signal: controller.signal })).toBe(130);
+  expect(await upWith(fake, { ready, signal: controller.signal })).toBe(130);
   expect(stderr).toContain('`paws-top up` goes on from here');
 });
 
 test('Ctrl+C interrupts down immediately while it is waiting', async () => {
-  const its = world([member('db')], [], { 'docker ps': 'id-db' });
+  const fake = fakeDocker([member('db')], [], { 'docker ps': 'id-db' });
   const controller = new AbortController();
-  const run: Run = (argv, options) => {
-    if (!argv.includes('down')) return its.run(argv, options);
+  const run: RunSubprocess = (argv, options) => {
+    if (!argv.includes('down')) return fake.run(argv, options);
     controller.abort(new Error('interrupted'));
     return new Promise(() => {});
   };
-  expect(await downWith(its, { run, signal: controller.signal })).toBe(130);
+  expect(await downWith(fake, { run, signal: controller.signal })).toBe(130);
   expect(stderr).toContain('`paws-top down` goes on from here');
 });
 
 test('down runs compose down with all profiles enabled', async () => {
-  const its = world([member('db')], [], { 'docker ps': 'id-db' });
-  await downWith(its);
-  expect(its.changed()[0]).toBe('docker compose --profile small --profile large down --remove-orphans');
+  const fake = fakeDocker([member('db')], [], { 'docker ps': 'id-db' });
+  await downWith(fake);
+  expect(fake.changed()[0]).toBe('docker compose --profile small --profile large down --remove-orphans');
 });
 
 test('if Compose fails, down removes resources by their labels', async () => {
@@ -312,9 +315,9 @@ test('if Compose fails, down removes resources by their labels', async () => {
     'docker volume ls': 'v',
     'docker compose --profile': 1,
   };
-  const its = world([member('db')], [], answers);
-  expect(await downWith(its, { volumes: true })).toBe(0);
-  expect(its.changed().slice(1)).toEqual([
+  const fake = fakeDocker([member('db')], [], answers);
+  expect(await downWith(fake, { volumes: true })).toBe(0);
+  expect(fake.changed().slice(1)).toEqual([
     'docker stop a b',
     'docker rm --force a b',
     'docker network rm n',
@@ -324,9 +327,9 @@ test('if Compose fails, down removes resources by their labels', async () => {
 });
 
 test('down with no containers reports that and succeeds', async () => {
-  const its = world([], [], { 'docker volume ls': 'v' });
-  expect(await downWith(its)).toBe(0);
-  expect(its.changed()).toEqual([]);
+  const fake = fakeDocker([], [], { 'docker volume ls': 'v' });
+  expect(await downWith(fake)).toBe(0);
+  expect(fake.changed()).toEqual([]);
   expect(stderr).toBe('nothing of "theirs" is there; 1 volumes stay\n');
 });
 
@@ -334,21 +337,21 @@ test('the secrets file is deleted only together with the volumes', async () => {
   const secrets = join(folder, 'state/paws-top/theirs/secrets.env');
   mkdirSync(join(secrets, '..'), { recursive: true });
   writeFileSync(secrets, 'A=b');
-  const remaining = async (volumes: boolean, its = world([]), local = true) => {
-    await downWith(its, { volumes, connect: async () => ({ ...(await its.engine.connect()), local }) });
+  const remaining = async (volumes: boolean, fake = fakeDocker([]), local = true) => {
+    await downWith(fake, { volumes, connect: async () => ({ ...(await fake.engine.connect()), local }) });
     return (await import('node:fs')).existsSync(secrets);
   };
   expect(await remaining(false)).toBe(true);
-  expect(await remaining(true, world([], [], { 'docker volume ls': 1 }))).toBe(true); // volumes may still exist
+  expect(await remaining(true, fakeDocker([], [], { 'docker volume ls': 1 }))).toBe(true); // volumes may still exist
   expect(stderr).toContain('volume ls --quiet failed: it went wrong');
-  expect(await remaining(true, world([]), false)).toBe(true); // a remote engine's volumes were not created with these secrets
+  expect(await remaining(true, fakeDocker([]), false)).toBe(true); // a remote engine's volumes were not created with these secrets
   expect(await remaining(true)).toBe(false);
 });
 
 test('each service state has a short label and a tone', () => {
   const [service] = servicesOf(file, 'small');
   if (service === undefined) throw new Error('the profile has a service');
-  const seen = (state?: State) => rowOf(service, state === undefined ? [] : [member('db', state)]);
+  const seen = (state?: State) => serviceRowOf(service, state === undefined ? [] : [member('db', state)]);
   expect(seen()).toMatchObject({ state: 'missing', tone: 'bad' });
   expect(seen({ state: 'exited', exitCode: 137 })).toMatchObject({ state: 'exited (137)', tone: 'bad' });
   expect(seen({ state: 'restarting' })).toMatchObject({ state: 'restarting', tone: 'busy' });
@@ -364,7 +367,7 @@ test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', 
     labels: { 'paws-top.system': name.replace('9', '') },
   }));
   if (stack === null) throw new Error('the test’s own compose file is none');
-  const order = leavingServices({ name: 'theirs', file: stack }, [], containers).map(({ service }) => service);
+  const order = findLeavingContainers({ name: 'theirs', file: stack }, [], containers).map(({ service }) => service);
   expect(order).toEqual(['app9', 'sentinel9', 'redis9', 'patroni9', 'etcd9']);
 });
 

@@ -1,12 +1,12 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { width } from '../../../source/base/format.ts';
-import { statusText } from '../../../source/commands/status/status-text.ts';
+import { formatStatusReport } from '../../../source/commands/status/status-text.ts';
 import { report } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 
-const text = (options: Partial<Parameters<typeof statusText>[1]>, ...modifiers: h.Modifier[]) =>
-  statusText(report(h.having(h.healthySnapshot(), ...modifiers)), { color: false, width: 80, ...options });
+const text = (options: Partial<Parameters<typeof formatStatusReport>[1]>, ...modifiers: h.Modifier[]) =>
+  formatStatusReport(report(h.having(h.healthySnapshot(), ...modifiers)), { color: false, width: 80, ...options });
 
 test('renders a healthy stack in 80 columns', async () => {
   const lines = (await text({})).split('\n');
@@ -47,7 +47,7 @@ describe('lines', () => {
     h.stopped('patroni1'),
     h.paused('redis2'),
     h.silent('sentinel1'),
-    h.containing('etcd3', { service: 'データベース一号🐘データベース一号' }),
+    h.withContainerFields('etcd3', { service: 'データベース一号🐘データベース一号' }),
   ];
   test.each([40, 60, 80, 120, 200])('are at most %i columns wide, with colour and without', async (columns) => {
     for (const color of [false, true]) {
@@ -71,7 +71,10 @@ describe('lines', () => {
 });
 
 test('smaller stacks show only the systems that they have', async () => {
-  const minimal = await statusText(report(h.healthySnapshot({ profile: 'minimal' })), { color: false, width: 80 });
+  const minimal = await formatStatusReport(report(h.healthySnapshot({ profile: 'minimal' })), {
+    color: false,
+    width: 80,
+  });
   expect(minimal).toContain('can lose  etcd 1 · patroni 0 · redis 0\n');
   expect(minimal).not.toContain('sentinel');
   const nothing = h.healthySnapshot({
@@ -82,7 +85,7 @@ test('smaller stacks show only the systems that they have', async () => {
     redis: null,
     sentinel: null,
   });
-  expect(await statusText(report(nothing), { color: false, width: 80 })).toBe(
+  expect(await formatStatusReport(report(nothing), { color: false, width: 80 })).toBe(
     'UNKNOWN  paws · 0 containers\n  unknown   nothing to watch: no container of a known system was found',
   );
 });

@@ -6,7 +6,7 @@ import { fakeEngine } from '../../helpers/fake-engine.ts';
 
 const options = { json: true, color: false, width: 80, ascii: false, waitMs: null };
 
-function watching(connect: Parameters<typeof createMonitor>[0]['connect']): StatusOptions['monitor'] {
+function monitorWith(connect: Parameters<typeof createMonitor>[0]['connect']): StatusOptions['monitor'] {
   return createMonitor({
     connect,
     survey: async () => {
@@ -24,7 +24,7 @@ test('an engine that accepts the connection but never responds gives unknown aft
   const write = async (part: string) => {
     text += part;
   };
-  const monitor = watching(() => new Promise(() => {}));
+  const monitor = monitorWith(() => new Promise(() => {}));
   expect(await status({ ...options, monitor, waitMs: 20, write })).toBe(3);
   expect(JSON.parse(text)).toMatchObject({
     schema: 1,
@@ -39,6 +39,6 @@ test('status returns its exit code only after the report has been written', asyn
     await sleep(20);
     out = true;
   };
-  await status({ ...options, monitor: watching(fakeEngine([]).connect), write });
+  await status({ ...options, monitor: monitorWith(fakeEngine([]).connect), write });
   expect(out).toBe(true);
 });

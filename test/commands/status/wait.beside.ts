@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { etcdService, lastingStack, patroniFile } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 
 const project = 'statuswait';
 const names = ['db1', 'db2'];
@@ -10,7 +10,7 @@ const fileOf = (name: string) =>
     .replace('pg_hba: [', 'pg_hba: [ host replication all all md5,');
 const serviceOf = (name: string) => `
   ${name}: { image: paws-top/patroni, command: patroni /patroni.yml, volumes: ["./${name}.yml:/patroni.yml:ro"] }`;
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `services:${etcdService}${names.map(serviceOf).join('')}`,
   ...Object.fromEntries(names.map((name) => [`${name}.yml`, fileOf(name)])),
 });

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { drilled, inside, startDrill } from '../../helpers/drill.ts';
-import { soFar, startRecording } from '../../helpers/recorded.ts';
+import { execInService, runDrillWithReport, startDrill } from '../../helpers/drill.ts';
+import { readRecordingSoFar, startRecording } from '../../helpers/recorded.ts';
 import { containerOf, ensureStack, eventually, okReport } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 beforeAll(ensureStack);
 
@@ -15,7 +15,7 @@ async function portOf(service: string): Promise<string | undefined> {
   return Object.values(NetworkSettings.Ports).flatMap((bindings) => bindings?.[0]?.HostPort ?? [])[0];
 }
 
-const well = '"status":"ok"';
+const healthyMarker = '"status":"ok"';
 
 const kinds = ['patroni-leader-kill', 'patroni-switchover', 'redis-master-kill'];
 const drills = Array.from({ length: Number(process.env.PAWS_DRILLS ?? 3) }, (_, run) => kinds[run % kinds.length]);
@@ -31,33 +31,33 @@ test(
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const file = join(folder, 'survive.yaml');
     const steps = drills.map((drill) => `  - { drill: ${drill}, expect: { app: { outage: 30s, failed: 80% } } }\n`);
-    writeFileSync(file, `app: { url: "${url}", text: '${well}' }\nsteps:\n${steps.join('')}`);
+    writeFileSync(file, `app: { url: "${url}", text: '${healthyMarker}' }\nsteps:\n${steps.join('')}`);
 
-    const other = spawn('bash', ['-c', prober, url, well], {
+    const other = spawn('bash', ['-c', prober, url, healthyMarker], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     onTestFinished(() => void other.kill());
-    let seen = '';
+    let output = '';
     other.stdout.setEncoding('utf8').on('data', (text: string) => {
-      seen += text;
+      output += text;
     });
     const { code, stdout } = await startDrill(['--file', file, '--yes', '--json'], drills.length * 75_000).finished;
     expect(code).toBe(0);
-    const times = seen
+    const times = output
       .trim()
       .split('\n')
       .map(Number)
       .sort((a, b) => a - b);
-    let apartMs = 0;
+    let maxDifferenceMs = 0;
     for (const { drill, apps, startedAt, endedAt } of JSON.parse(stdout).runs) {
       const during = times.filter((at) => at >= Date.parse(startedAt) && at <= Date.parse(endedAt));
       const gap = Math.max(...during.map((at, index) => at - (during[index - 1] ?? at)));
       const [app] = apps;
       process.stdout.write(`${drill}: out for ${app.outageMs} ms, by curl ${gap} ms, its own ${app.ownMs} ms\n`);
       expect(app).toMatchObject({ app: url, backMs: expect.any(Number) });
-      apartMs = Math.max(apartMs, Math.abs(app.outageMs - gap));
+      maxDifferenceMs = Math.max(maxDifferenceMs, Math.abs(app.outageMs - gap));
     }
-    within(apartMs, 200);
+    expectWithinMs(maxDifferenceMs, 200);
   },
   drills.length * 80_000,
 );
@@ -72,25 +72,28 @@ test('a drill is not run if the application is already unhealthy', async () => {
 test('an application is checked as the flags specify, and the recording includes its result', async () => {
   const { file } = await startRecording();
   const url = `http://127.0.0.1:${await portOf('backend')}/students`;
-  const { report } = await drilled(
+  const { report } = await runDrillWithReport(
     'patroni-switchover',
     ...['--app', url, '--app-method', 'POST', '--app-header', 'Content-Type: application/json'],
     ...['--app-body', '{"name":"drilled"}', '--app-status', '201', '--app-text', 'drilled'],
   );
   expect(report.verdict, report.why).toBe('passed');
-  const outcome = () => soFar(file).events.find(({ text }) => text.includes('patroni-switchover passed')) ?? null;
+  const outcome = () =>
+    readRecordingSoFar(file).events.find(({ text }) => text.includes('patroni-switchover passed')) ?? null;
   expect((await eventually(outcome, 20_000)).text).toContain(`${url} answered again after`);
-  expect(await eventually(() => soFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({ apps: report.apps });
+  expect(await eventually(() => readRecordingSoFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({
+    apps: report.apps,
+  });
 });
 
 test('a client that keeps writing to the former Redis master is reported, but not the backend, which follows the failover', async () => {
   const master = (await okReport()).redis?.master ?? '';
-  const url = `redis://:${await inside(master, 'echo $REDIS_PASSWORD')}@127.0.0.1:${await portOf(master)}`;
+  const url = `redis://:${await execInService(master, 'echo $REDIS_PASSWORD')}@127.0.0.1:${await portOf(master)}`;
   const script = `const redis = new (require('ioredis'))(process.env.URL, { retryStrategy: () => 100 }).on('error', String);
     setInterval(() => redis.set('stranded', 1, 'EX', 5).catch(String), 200)`;
   const client = spawn(process.execPath, ['-e', script], { cwd: import.meta.dirname, env: { URL: url } });
   onTestFinished(() => void client.kill());
-  const { report } = await drilled('redis-master-kill');
+  const { report } = await runDrillWithReport('redis-master-kill');
   expect(report.stranded).toMatchObject([
     { client: `node (pid ${client.pid})`, system: 'redis', member: master, connections: 1, writes: true },
   ]);

@@ -1,23 +1,23 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type App, appsIn } from '../../../source/base/app.ts';
+import { type App, parseApps } from '../../../source/base/app.ts';
 import { historyText } from '../../../source/commands/drill/drill-runs-text.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
-import { askApp, nameOf } from '../../../source/drills/app/app.ts';
-import { withCures } from '../../../source/drills/app/cures.ts';
-import { appWords, withApps } from '../../../source/drills/app/judge.ts';
-import { type Answer, appResult } from '../../../source/drills/app/probe.ts';
+import { checkApp, redactedAppName } from '../../../source/drills/app/app.ts';
+import { withRemedies } from '../../../source/drills/app/cures.ts';
+import { describeAppResult, withApps } from '../../../source/drills/app/judge.ts';
+import { type AppCheckSample, measureApp } from '../../../source/drills/app/probe.ts';
 import { brokenLimits, withLimits } from '../../../source/drills/report/expectations.ts';
-import { html } from '../../../source/drills/report/report-html.ts';
-import { junit } from '../../../source/drills/report/report-junit.ts';
-import { strandedWords } from '../../../source/stack/stranded.ts';
+import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
+import { formatJunit } from '../../../source/drills/report/report-junit.ts';
+import { describeStrandedClients } from '../../../source/stack/stranded.ts';
 import type { LimitsBySystem } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 const answers = (
   ...spans: readonly (readonly [fromMs: number, toMs: number, why: string | null])[]
-): readonly Answer[] =>
+): readonly AppCheckSample[] =>
   spans.flatMap(([from, to, why]) =>
     Array.from({ length: (to - from) / 100 }, (_, index) => ({
       at: from + index * 100,
@@ -25,8 +25,8 @@ const answers = (
       why,
     })),
   );
-const resultOf = (all: readonly Answer[], writableAt: number | null = 5_000) =>
-  appResult({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt });
+const resultOf = (all: readonly AppCheckSample[], writableAt: number | null = 5_000) =>
+  measureApp({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt });
 
 test('an outage is the longest gap between good responses, and the part after database recovery is the application’s own', () => {
   const result = resultOf(answers([0, 1_000, null], [1_000, 8_000, 'HTTP 500'], [8_000, 12_000, null]));
@@ -40,7 +40,9 @@ test('an outage is the longest gap between good responses, and the part after da
     ownMs: 3_020,
     why: 'HTTP 500',
   });
-  expect(appWords(result)).toBe('http://shop/ answered again after 7.0 s, 3.0 s after its databases took writes.');
+  expect(describeAppResult(result)).toBe(
+    'http://shop/ answered again after 7.0 s, 3.0 s after its databases took writes.',
+  );
 });
 
 test('an application that keeps responding has no outage, and one that never recovers fails the drill', () => {
@@ -61,9 +63,9 @@ describe('an application that is failing when the drill ends', () => {
     [3_000, 48_000, null],
     [48_000, 52_000, 'HTTP 500'],
   );
-  const judged = (all: readonly Answer[], more: Partial<Parameters<typeof appResult>[1]> = {}) =>
+  const judged = (all: readonly AppCheckSample[], more: Partial<Parameters<typeof measureApp>[1]> = {}) =>
     withApps(patroniLeaderKill, [
-      appResult({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
+      measureApp({ name: 'http://shop/', answers: () => all }, { injectedAt: 1_000, writableAt: 2_500, ...more }),
     ]);
   const options = { color: false, ascii: false, width: 120 };
 
@@ -74,11 +76,11 @@ describe('an application that is failing when the drill ends', () => {
       apps: [{ outageMs: 2_100, backMs: 2_020, ownMs: 520, failingSinceMs: 46_920 }],
     });
     const history = historyText(report.drill, { reports: [report], notes: [] }, options);
-    for (const text of [drillText(report, options), html([report]), junit([report]), history]) {
+    for (const text of [drillText(report, options), renderHtmlReport([report]), formatJunit([report]), history]) {
       expect(text).toContain('came back after 2.0 s');
       expect(text).not.toMatch(/never(?! sent)|has not come back/);
     }
-    expect(junit([report])).toMatch(/<testcase name="http:..shop.".*\n *<failure/);
+    expect(formatJunit([report])).toMatch(/<testcase name="http:..shop.".*\n *<failure/);
   });
 
   test.each([
@@ -87,7 +89,7 @@ describe('an application that is failing when the drill ends', () => {
   ])('is excused, and the drill is inconclusive: %s', (excused, more) => {
     const report = withLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
     expect(report).toMatchObject({ verdict: 'inconclusive', apps: [{ excused, backMs: 2_020 }] });
-    expect(junit([report])).not.toContain('<failure');
+    expect(formatJunit([report])).not.toContain('<failure');
   });
 
   test('fails the drill if it was failing long before its database was', () => {
@@ -107,11 +109,15 @@ describe('an application that is failing when the drill ends', () => {
 });
 
 test('reports escape user-supplied text and redact secrets', () => {
-  const odd = nameOf({ url: 'http://me:s3cret@shop/?token=s3cret&q=%3Cb%3E\u001b[31m' });
+  const odd = redactedAppName({ url: 'http://me:s3cret@shop/?token=s3cret&q=%3Cb%3E\u001b[31m' });
   expect(odd).toContain('me:***@shop/?token=***');
   const app = { ...resultOf(answers([0, 1_000, null], [1_000, 9_000, '<b>&\u001b[31m'])), app: `<i>${odd}` };
   const report = withApps(patroniLeaderKill, [app]);
-  const texts = [html([report]), junit([report]), drillText(report, { color: false, ascii: false, width: 100 })];
+  const texts = [
+    renderHtmlReport([report]),
+    formatJunit([report]),
+    drillText(report, { color: false, ascii: false, width: 100 }),
+  ];
   for (const text of texts) expect(text).not.toMatch(/s3cret|\u001b/);
   expect(texts[0]).toContain('&lt;i&gt;');
   expect(texts[1]).toContain('&lt;i&gt;');
@@ -119,11 +125,11 @@ test('reports escape user-supplied text and redact secrets', () => {
 
 test('huge names with markup and control characters are truncated and escaped in every report', () => {
   const odd = `<b>]]>\u001b[31m\u0000${'x'.repeat(1e6)}`;
-  const names = [nameOf({ url: `http://shop/${odd}` }), nameOf({ command: `echo ${odd}` })];
+  const names = [redactedAppName({ url: `http://shop/${odd}` }), redactedAppName({ command: `echo ${odd}` })];
   const stranded = [{ client: odd, system: 'patroni', connections: 1, member: 'patroni1', leader: 'patroni2' }];
   const apps = names.map((app) => ({ ...resultOf(answers([0, 9_000, null])), app }));
-  const report = withApps({ ...patroniLeaderKill, stranded, why: strandedWords(stranded).join() }, apps);
-  for (const text of [html([report]), junit([report])]) {
+  const report = withApps({ ...patroniLeaderKill, stranded, why: describeStrandedClients(stranded).join() }, apps);
+  for (const text of [renderHtmlReport([report]), formatJunit([report])]) {
     expect(text).toMatch(/echo &lt;b&gt;]]&gt;x+…/);
     expect(text).toMatch(/&lt;b&gt;]]&gt;x+… still has/);
     expect(text).not.toMatch(/x{201}|\u001b|\u0000/);
@@ -137,19 +143,19 @@ test.each([
   'redis-cli -a hush ping',
   "curl -u me:hush -H 'Authorization: Bearer hush' http://shop/?token=hush",
 ])('a command’s password is redacted from its name: %s', (command) => {
-  expect(nameOf({ command })).not.toContain('hush');
+  expect(redactedAppName({ command })).not.toContain('hush');
 });
 
 test('remedies match the observed symptoms, and appear in every report format with their sources', async () => {
   const after = (backAt: number, why: string) =>
-    withCures(
+    withRemedies(
       withApps(patroniLeaderKill, [resultOf(answers([0, 1_000, null], [1_000, backAt, why], [backAt, 12_000, null]))]),
     );
   expect((await after(5_500, 'HTTP 500')).cures).toBeUndefined();
   expect((await after(9_000, 'HTTP 500')).cures?.map(({ of }) => of)).toEqual(['late']);
   const hung = await after(9_000, 'no answer within 1 s');
   const options = { color: false, ascii: false, width: 120 };
-  for (const text of [html([hung]), junit([hung]), drillText(hung, options)]) {
+  for (const text of [renderHtmlReport([hung]), formatJunit([hung]), drillText(hung, options)]) {
     expect(text).toMatch(/tcp_user_timeout[\s\S]*libpq-connect\.html/);
   }
   expect(historyText(hung.drill, { reports: [hung], notes: [] }, options)).toMatch(
@@ -158,16 +164,16 @@ test('remedies match the observed symptoms, and appear in every report format wi
 });
 
 test('an application is checked against the limits in a drill file', () => {
-  const held = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
+  const limits = { app: { outageMs: 3_000, failedPercent: 5 } } as LimitsBySystem;
   const report = withApps(patroniLeaderKill, [
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
   ]);
-  expect(brokenLimits(held, report)).toEqual([
+  expect(brokenLimits(limits, report)).toEqual([
     'http://shop/: out for 7.1 s, at most 3 s were asked for',
     'http://shop/: 58.3 % of its requests failed, at most 5 % were asked for',
   ]);
   expect(brokenLimits({ app: { outageMs: 30_000 } }, report)).toEqual([]);
-  expect(brokenLimits(held, patroniLeaderKill)).toEqual(['no application was asked: name it under app']);
+  expect(brokenLimits(limits, patroniLeaderKill)).toEqual(['no application was asked: name it under app']);
 });
 
 const fail = (what: string): never => {
@@ -182,13 +188,13 @@ test.each([
   ['http://me:100%@shop', 'is written %25'],
   [7, 'an app is a URL, or has the keys url or command'],
 ])('%j is rejected with an explanation', (value, why) => {
-  expect(() => appsIn(value, fail)).toThrow(why);
+  expect(() => parseApps(value, fail)).toThrow(why);
 });
 
-const server = createServer((asked, answer) => {
-  if (asked.url === '/hangs') return;
-  answer.statusCode = Number(asked.url?.slice(1)) || 200;
-  answer.end(`${asked.method} ${asked.headers['x-shop'] ?? ''}`);
+const server = createServer((request, response) => {
+  if (request.url === '/hangs') return;
+  response.statusCode = Number(request.url?.slice(1)) || 200;
+  response.end(`${request.method} ${request.headers['x-shop'] ?? ''}`);
 });
 let base = '';
 beforeAll(async () => {
@@ -213,5 +219,5 @@ test.each<readonly [string, App | (() => App), string | null]>([
   ['a command that is not', { command: 'exit 3' }, 'exit 3'],
   ['a command that hangs', { command: 'sleep 5' }, 'not done within 0.3 s'],
 ])('%s', async (_, app, why) => {
-  expect(await askApp(typeof app === 'function' ? app() : app, 300)).toBe(why);
+  expect(await checkApp(typeof app === 'function' ? app() : app, 300)).toBe(why);
 });

@@ -3,15 +3,15 @@ import { expect, onTestFinished, test } from 'vitest';
 import { findApps } from '../../../source/drills/app/found.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
-import { seeing } from '../../actions/fake-means.ts';
+import { stateFromSnapshot } from '../../actions/fake-means.ts';
 import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** Starts an application that returns 200 only for these paths, and records the requests it receives. */
-async function application(...well: readonly string[]) {
+async function application(...healthyPaths: readonly string[]) {
   const asked: string[] = [];
-  const server = createServer(({ method, url }, answer) => {
+  const server = createServer(({ method, url }, response) => {
     asked.push(`${method} ${url}`);
-    answer.writeHead(well.includes(url ?? '') ? 200 : 404).end(url === '/healthz' ? '{"status":"UP"}' : '');
+    response.writeHead(healthyPaths.includes(url ?? '') ? 200 : 404).end(url === '/healthz' ? '{"status":"UP"}' : '');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
@@ -41,11 +41,11 @@ test('the published ports of database clients are probed with GET only, until a 
     peers: async ({ id }: { readonly id: string }) =>
       id === container('stranger', null).id ? ['192.0.2.1:443'] : [database?.aliases[0] ?? ''],
   } as unknown as Engine;
-  const seen = seeing({
+  const state = stateFromSnapshot({
     ...snapshot,
     containers: [...snapshot.containers, ...names.map((name) => container(name, null))],
   });
-  expect(await findApps(seen, engine)).toEqual([
+  expect(await findApps(state, engine)).toEqual([
     { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', found: true },
     { url: `http://127.0.0.1:${site.port}/`, found: true },
   ]);

@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { withCures } from '../../../source/drills/app/cures.ts';
-import { withStranded } from '../../../source/drills/app/stranded.ts';
+import { withRemedies } from '../../../source/drills/app/cures.ts';
+import { withStrandedClients } from '../../../source/drills/app/stranded.ts';
 import type { Access, Engine } from '../../../source/engine/types.ts';
-import type { AppResult, Seen } from '../../../source/systems/kit/drills/types.ts';
+import type { AppResult, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
@@ -34,16 +34,24 @@ function startClient(): string {
 
 test("a drill's report names a client that connects only briefly, with the advice for node-postgres", async () => {
   const client = startClient();
-  const figures = { requests: 9, failed: 9, slowestMs: 1, outageMs: null, backMs: null, ownMs: null };
-  const app: AppResult = { app: 'http://127.0.0.1/', ...figures, why: 'status 500' };
+  const metrics = { requests: 9, failed: 9, slowestMs: 1, outageMs: null, backMs: null, ownMs: null };
+  const app: AppResult = { app: 'http://127.0.0.1/', ...metrics, why: 'status 500' };
   const systems = patroniLeaderKill.systems.map((one) => ({
     ...one,
     leaderBefore: 'patroni2',
     leaderAfter: 'patroni3',
   }));
-  const means = { engine, survey: async () => access, ways: access, signal: new AbortController().signal, note() {} };
-  const seen = { snapshot } as Seen;
-  const result = await withCures(await withStranded({ ...patroniLeaderKill, systems, apps: [app] }, seen, means));
+  const dependencies = {
+    engine,
+    survey: async () => access,
+    ways: access,
+    signal: new AbortController().signal,
+    note() {},
+  };
+  const state = { snapshot } as StackState;
+  const result = await withRemedies(
+    await withStrandedClients({ ...patroniLeaderKill, systems, apps: [app] }, state, dependencies),
+  );
   expect(result.stranded).toMatchObject([{ client, member: 'patroni2' }]);
   expect(result.cures?.[0]?.text).toMatch(/^node-postgres takes only one host/);
 }, 60_000);

@@ -6,10 +6,10 @@ import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { lastingStack } from '../../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { cli } from '../../helpers/pty.ts';
 import { eventually } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 const project = 'stranded';
 const drills = Number(process.env.PAWS_DRILLS ?? 2);
@@ -27,11 +27,11 @@ const ports = { pg1: await freePort(), pg2: await freePort() };
 
 const database = (name: keyof typeof ports) =>
   `${name}: { <<: *pg, ports: ["127.0.0.1:${ports[name]}:5432"], environment: { PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
-const client = (words: string) =>
-  `{ image: paws-top/backend, volumes: ["./variant.cjs:/variant.cjs:ro"], command: "node /variant.cjs ${words}" }`;
+const client = (args: string) =>
+  `{ image: paws-top/backend, volumes: ["./variant.cjs:/variant.cjs:ro"], command: "node /variant.cjs ${args}" }`;
 const bundled = buildSync({ entryPoints: [variant], bundle: true, platform: 'node', write: false });
 
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 x-pg: &pg
   image: paws-top/patroni
@@ -64,8 +64,8 @@ postgresql:
 });
 
 /** Runs a local Node program until the test ends. */
-function program(...words: readonly string[]) {
-  const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'inherit'] });
+function program(...args: readonly string[]) {
+  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill());
   let said = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
@@ -80,35 +80,36 @@ const connectedAt = async ({ said }: ReturnType<typeof container>): Promise<numb
 test('after each leader change, exactly the stranded clients are reported within 3 s', {
   timeout: 60_000 + drills * 120_000,
 }, async () => {
-  const well = () => stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
-  await well();
+  const waitForHealthy = () =>
+    stack.told(({ verdict, patroni }) => verdict.level === 'ok' && patroni?.canLose === 1, 100_000);
+  await waitForHealthy();
   const [first, second] = [`127.0.0.1:${ports.pg1}`, `127.0.0.1:${ports.pg2}`];
   program(variant, 'follows', first, second);
   const keeper = program(variant, 'keeps', first, second);
   const keepers = [container('keeps'), keeper];
   const fixed = { pg1: program(variant, 'fixed', first), pg2: program(variant, 'fixed', second) };
   const watcher = program(cli, 'events', '--follow', '--json', '--project', project);
-  const told = async (words: string, since: number) =>
+  const eventsContaining = async (args: string, since: number) =>
     (await watcher.said())
       .split('\n')
-      .filter((line) => line.includes(words))
+      .filter((line) => line.includes(args))
       .map((line) => JSON.parse(line) as { readonly at: string | number; readonly subject: string })
       .map(({ at, subject }) => ({ at: new Date(at).getTime(), subject }))
       .filter(({ at }) => at >= since);
 
-  let mendedAt = 0;
+  let fixedAt = 0;
   let slowestMs = 0;
   for (let run = 0; run < drills; run += 1) {
-    for (const one of keepers) await eventually(async () => (await connectedAt(one)) > mendedAt || null, 30_000);
-    const member = (await well()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
+    for (const one of keepers) await eventually(async () => (await connectedAt(one)) > fixedAt || null, 30_000);
+    const member = (await waitForHealthy()).patroni?.leader === 'pg1' ? 'pg1' : 'pg2';
     // Alternate so that each drill is run against each member.
     const drill = (run + 1) % 4 < 2 ? 'patroni-switchover' : 'patroni-leader-kill';
     const { stdout } = await runCli(['drill', drill, '--yes', '--json', '--project', project], { timeoutMs: 150_000 });
     const report = JSON.parse(stdout) as DrillReport;
     expect(report.verdict, report.why).toBe('passed');
     const writers = [container(`only-${member}`), fixed[member]];
-    const behind = [...keepers, ...writers];
-    const expected = behind.map((one) => ({
+    const strandedClients = [...keepers, ...writers];
+    const expected = strandedClients.map((one) => ({
       client: one.name,
       system: 'patroni',
       connections: 2,
@@ -119,17 +120,17 @@ test('after each leader change, exactly the stranded clients are reported within
     expect(new Set(report.stranded)).toEqual(new Set(expected));
     expect(new Set(report.cures?.map(({ of }) => of))).toEqual(new Set(['stranded', 'late']));
     // A fresh status call, which did not observe the failover, finds the same clients.
-    expect(new Set((await well()).stranded)).toEqual(new Set(expected));
+    expect(new Set((await waitForHealthy()).stranded)).toEqual(new Set(expected));
 
     const injectedAt = Date.parse(report.injectedAt ?? '');
     const writableAt = injectedAt + Number(report.systems[0]?.phases.writableMs);
-    const named = await told(' still has ', injectedAt);
+    const named = await eventsContaining(' still has ', injectedAt);
     expect(new Set(named.map(({ subject }) => subject)), await watcher.said()).toEqual(
-      new Set(behind.map(({ name }) => name)),
+      new Set(strandedClients.map(({ name }) => name)),
     );
     // A client pinned to one member has no connection until that member is back.
     const took = await Promise.all(
-      behind.map(
+      strandedClients.map(
         async (one) =>
           Number(named.find(({ subject }) => subject === one.name)?.at) - Math.max(writableAt, await connectedAt(one)),
       ),
@@ -137,10 +138,10 @@ test('after each leader change, exactly the stranded clients are reported within
     process.stdout.write(`${drill} of ${member}: named after ${took.join(', ')} ms\n`);
     slowestMs = Math.max(slowestMs, ...took);
 
-    mendedAt = Date.now();
+    fixedAt = Date.now();
     keeper.child.kill('SIGHUP');
     await stack.compose('exec', 'keeps', 'node', '-e', 'process.kill(1, "SIGHUP")');
-    await eventually(async () => (await told('no longer holds on', mendedAt)).length === 2 || null, 15_000);
+    await eventually(async () => (await eventsContaining('no longer holds on', fixedAt)).length === 2 || null, 15_000);
   }
-  within(slowestMs, 3_000);
+  expectWithinMs(slowestMs, 3_000);
 });

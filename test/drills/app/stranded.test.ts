@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { peersIn } from '../../../source/engine/processes.ts';
-import { createHolding } from '../../../source/monitor/clients/holding.ts';
+import { createStrandedClientFinder } from '../../../source/monitor/clients/holding.ts';
 import { report } from '../../../source/stack/assess.ts';
-import { strandedWords } from '../../../source/stack/stranded.ts';
+import { describeStrandedClients } from '../../../source/stack/stranded.ts';
 import { details } from '../../helpers/fake-engine.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { accessTo } from '../../systems/fake-server.ts';
@@ -34,7 +34,7 @@ const strandedWith = (...peers: string[]) => {
     member: { ...member, system: 'patroni' as const },
   }));
   const engine = { peers: async () => peers, logs: () => Promise.reject(new Error('no log is read for that')) };
-  return createHolding().stranded([{ system: 'patroni', from: 'patroni2', to: 'patroni3', ways: [] }], {
+  return createStrandedClientFinder().stranded([{ system: 'patroni', from: 'patroni2', to: 'patroni3', ways: [] }], {
     engine,
     snapshot,
     access,
@@ -43,14 +43,14 @@ const strandedWith = (...peers: string[]) => {
 };
 
 test('a client connected only to the former leader is reported, but not one that is also connected to the new leader', async () => {
-  const held = await strandedWith(`${before}:5432`, `${before}:5432`);
-  expect(held).toEqual([
+  const stranded = await strandedWith(`${before}:5432`, `${before}:5432`);
+  expect(stranded).toEqual([
     { client: 'backend', system: 'patroni', connections: 2, member: 'patroni2', leader: 'patroni3' },
   ]);
-  const words = 'backend still has 2 connections to patroni2, and none to patroni3, which leads';
-  expect(strandedWords(held)).toEqual([words]);
-  const told = report({ ...snapshot, stranded: held }).verdict;
-  expect(told).toEqual({ level: 'ok', reasons: [{ system: 'patroni', level: 'ok', text: words }] });
+  const message = 'backend still has 2 connections to patroni2, and none to patroni3, which leads';
+  expect(describeStrandedClients(stranded)).toEqual([message]);
+  const verdict = report({ ...snapshot, stranded }).verdict;
+  expect(verdict).toEqual({ level: 'ok', reasons: [{ system: 'patroni', level: 'ok', text: message }] });
   expect(await strandedWith(`${before}:5432`, `${after}:5432`)).toEqual([]);
   expect(await strandedWith(`${after}:5432`)).toEqual([]);
   expect(await strandedWith()).toEqual([]);

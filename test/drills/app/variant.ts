@@ -9,30 +9,30 @@ import pg from 'pg';
  * fixed: knows one member, and keeps writing to it even if it is read-only.
  * undoes: like fixed, but in transactions that it rolls back.
  */
-const [habit, ...places] = process.argv.slice(2);
+const [mode, ...addresses] = process.argv.slice(2);
 
-async function open(place: string, socket: Socket): Promise<pg.Client> {
-  const [host = '', port] = place.split(':');
+async function open(address: string, socket: Socket): Promise<pg.Client> {
+  const [host = '', port] = address.split(':');
   const login = { user: 'boss', password: 'hidden1', database: 'postgres' };
-  const patience = { connectionTimeoutMillis: 2_000, query_timeout: 5_000 };
-  const client = new pg.Client({ host, port: Number(port), ...login, ...patience, stream: () => socket });
+  const timeouts = { connectionTimeoutMillis: 2_000, query_timeout: 5_000 };
+  const client = new pg.Client({ host, port: Number(port), ...login, ...timeouts, stream: () => socket });
   client.on('error', () => {});
   await client.connect();
   return client;
 }
 
-async function use(place: string, sockets: readonly Socket[]): Promise<void> {
-  const pool = await Promise.all(sockets.map((socket) => open(place, socket)));
-  if (places.length > 1) await pool[0]?.query('create table if not exists orders (id int)');
+async function use(address: string, sockets: readonly Socket[]): Promise<void> {
+  const pool = await Promise.all(sockets.map((socket) => open(address, socket)));
+  if (addresses.length > 1) await pool[0]?.query('create table if not exists orders (id int)');
   process.stdout.write(`${Date.now()}\n`);
-  if (habit === 'keeps') return new Promise((resolve) => process.once('SIGHUP', () => resolve()));
+  if (mode === 'keeps') return new Promise((resolve) => process.once('SIGHUP', () => resolve()));
   for (;;) {
     for (const client of pool) {
-      if (habit === 'undoes') await client.query('begin');
+      if (mode === 'undoes') await client.query('begin');
       await client.query('insert into orders values (1)').catch((error: pg.DatabaseError) => {
-        if (habit === 'follows' || error.code !== '25006') throw error;
+        if (mode === 'follows' || error.code !== '25006') throw error;
       });
-      if (habit === 'undoes') await client.query('rollback');
+      if (mode === 'undoes') await client.query('rollback');
     }
     await sleep(300);
   }
@@ -40,9 +40,9 @@ async function use(place: string, sockets: readonly Socket[]): Promise<void> {
 
 async function serve(): Promise<void> {
   for (;;) {
-    for (const place of places) {
-      const sockets = [1, 2].map(() => new Socket({ allowHalfOpen: habit === 'keeps' }));
-      await use(place, sockets).catch(() => {}); // try the next address
+    for (const address of addresses) {
+      const sockets = [1, 2].map(() => new Socket({ allowHalfOpen: mode === 'keeps' }));
+      await use(address, sockets).catch(() => {}); // try the next address
       for (const socket of sockets) socket.destroy();
       await sleep(200);
     }

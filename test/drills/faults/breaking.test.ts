@@ -1,33 +1,33 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { breakThings } from '../../../source/drills/faults/breaking.ts';
+import { injectFaults } from '../../../source/drills/faults/breaking.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { standBy } from '../../../source/drills/journal/safety.ts';
-import { createRecorder } from '../../../source/drills/recorder.ts';
-import { brokenOff } from '../../../source/drills/report/results.ts';
-import type { Control } from '../../../source/engine/types.ts';
-import type { DrillPlan, Seen } from '../../../source/systems/kit/drills/types.ts';
+import { startSafetyNet } from '../../../source/drills/journal/safety.ts';
+import { createDrillRecorder } from '../../../source/drills/recorder.ts';
+import { buildAbortedReport } from '../../../source/drills/report/results.ts';
+import type { ContainerControl } from '../../../source/engine/types.ts';
+import type { DrillPlan, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
-import { ownState } from '../journal-entries.ts';
+import { tempStateEnv } from '../journal-entries.ts';
 
 /** A stand-in watchdog that prints "ready" and then idles. */
-const standsBy = [process.execPath, '-e', 'console.log("ready"); setTimeout(() => {}, 20000)', '--'];
-const seen = { report: { patroni: null, redis: null, etcd: null }, snapshot: {} } as unknown as Seen;
+const fakeWatchdogArgv = [process.execPath, '-e', 'console.log("ready"); setTimeout(() => {}, 20000)', '--'];
+const seen = { report: { patroni: null, redis: null, etcd: null }, snapshot: {} } as unknown as StackState;
 
 /** Sets up a drill that injects these faults into redis1 and redis2, on a fake engine with `parts` as overrides. */
-async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Control> = {}, afterMs = 0) {
-  const env = ownState();
+async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<ContainerControl> = {}, afterMs = 0) {
+  const env = tempStateEnv();
   const fake = fakeControl(parts);
   const engines = fakeEngine([details('redis1'), details('redis2')], fake.control);
-  const tell = (containerId: string, action: string) => engines.emit({ containerId, action, at: Date.now() });
-  const control: Control = {
+  const emit = (containerId: string, action: string) => engines.emit({ containerId, action, at: Date.now() });
+  const control: ContainerControl = {
     ...fake.control,
     kill: async (id, signal) => {
       await fake.control.kill(id, signal);
       engines.put(details(id, 'exited'));
-      tell(id, 'kill');
+      emit(id, 'kill');
     },
     start: async (id) => {
       await fake.control.start(id);
@@ -36,7 +36,7 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
     pause: async (id) => {
       await fake.control.pause(id);
       engines.put(details(id, 'paused'));
-      tell(id, 'pause');
+      emit(id, 'pause');
     },
     unpause: async (id) => {
       await fake.control.unpause(id);
@@ -55,7 +55,7 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
     })),
     predictions: {},
   } as unknown as DrillPlan;
-  const recorder = createRecorder(plan, () => {});
+  const recorder = createDrillRecorder(plan, () => {});
   const journal = openJournal({ env, project: 'shop' });
   const ground = {
     engine,
@@ -66,23 +66,23 @@ async function drillWith(kinds: readonly ('kill' | 'pause')[], parts: Partial<Co
     apps: async () => [],
     openWatch: () => expect.fail(),
   };
-  const safety = await standBy({ plan, ground, journal, deadManArgv: standsBy, run: 'r', recorder });
+  const safety = await startSafetyNet({ plan, ground, journal, deadManArgv: fakeWatchdogArgv, run: 'r', recorder });
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const begin = () =>
-    breakThings({ plan, ground, access: [], ledgers: [], safety, recorder, seen, signal: stop.signal });
+    injectFaults({ plan, ground, access: [], ledgers: [], safety, recorder, seen, signal: stop.signal });
   const left = async () => (await journal.list()).entries.map(({ what }) => what);
   return { begin, safety, journal, left, recorder, plan, stop, calls: fake.calls, engines };
 }
 
 test('all faults are journaled before any is injected, and the journal is empty after the undo', async () => {
-  const noted: string[][] = [];
+  const journalContents: string[][] = [];
   const drill = await drillWith(['kill', 'pause'], {
-    kill: async () => void noted.push(await drill.left()),
-    pause: async () => void noted.push(await drill.left()),
+    kill: async () => void journalContents.push(await drill.left()),
+    pause: async () => void journalContents.push(await drill.left()),
   });
   expect(await drill.begin()).toMatchObject({ mends: true });
-  expect(noted).toEqual([
+  expect(journalContents).toEqual([
     ['kill: redis1', 'pause: redis2'],
     ['kill: redis1', 'pause: redis2'],
   ]);
@@ -92,11 +92,11 @@ test('all faults are journaled before any is injected, and the journal is empty 
 });
 
 test('a delayed fault is journaled only when it is due, because healing waits on recent entries', async () => {
-  const noted: string[][] = [];
-  const note = async () => void noted.push(await drill.left());
+  const journalContents: string[][] = [];
+  const note = async () => void journalContents.push(await drill.left());
   const drill = await drillWith(['kill', 'pause'], { kill: note, pause: note }, 200);
   await drill.begin();
-  expect(noted).toEqual([['kill: redis1'], ['kill: redis1', 'pause: redis2']]);
+  expect(journalContents).toEqual([['kill: redis1'], ['kill: redis1', 'pause: redis2']]);
 });
 
 test('a rejected injection undoes the other faults, and the drill is not reported as not run', async () => {
@@ -106,7 +106,8 @@ test('a rejected injection undoes the other faults, and the drill is not reporte
   await expect(drill.begin()).rejects.toThrow('no cgroup freezer');
   expect(drill.calls).toContain('start redis1');
   expect(await drill.left()).toEqual([]);
-  const end = (healed: boolean) => brokenOff(drill.plan, 'shop', drill.recorder, { why: 'no cgroup freezer', healed });
+  const end = (healed: boolean) =>
+    buildAbortedReport(drill.plan, 'shop', drill.recorder, { why: 'no cgroup freezer', healed });
   expect(end(true)).toMatchObject({ verdict: 'inconclusive', healed: true, injectedAt: expect.any(String) });
   expect(end(false)).toMatchObject({ verdict: 'failed', healed: false, why: /^Not everything is healed/ });
 });
@@ -153,7 +154,7 @@ test('healing reports that another process has already undone the fault', async 
 
 test('a dead watchdog is replaced before another fault is injected', async () => {
   const { journal, plan, recorder } = await drillWith(['kill']);
-  const env = ownState();
+  const env = tempStateEnv();
   const started = `${env.XDG_STATE_HOME}/started`;
   const script = `require('fs').appendFileSync(${JSON.stringify(started)}, 'x'); console.log('ready')`;
   const engine = await fakeEngine([]).connect();
@@ -167,7 +168,7 @@ test('a dead watchdog is replaced before another fault is injected', async () =>
     openWatch: () => expect.fail(),
   };
   const deadManArgv = [process.execPath, '-e', script, '--'];
-  const safety = await standBy({ plan, ground, journal, deadManArgv, run: 'd', recorder });
+  const safety = await startSafetyNet({ plan, ground, journal, deadManArgv, run: 'd', recorder });
   await expect
     .poll(async () => {
       await safety.note('kill: redis1', [{ op: 'start', container: 'c', name: 'redis1' }], 60_000);

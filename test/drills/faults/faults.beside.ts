@@ -1,56 +1,63 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { hasNetem } from '../../../source/drills/faults/fault-network.ts';
-import { type FaultGround, prepareFault } from '../../../source/drills/faults/faults.ts';
+import { type FaultContext, prepareFault } from '../../../source/drills/faults/faults.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
-import { requestsOver } from '../../../source/drills/requests.ts';
+import { bindRequestFaults } from '../../../source/drills/requests.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { ensureNettools } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import type { Fault, Target } from '../../../source/systems/kit/drills/types.ts';
+import type { DrillTarget, Fault } from '../../../source/systems/kit/drills/types.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
-import { seenAs } from '../seen.ts';
-import { addressOf, ask, bringUp, type names, openLine, takeAway } from '../throw-away.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
+import { stackStateOf } from '../seen.ts';
+import {
+  addressOf,
+  ask,
+  type names,
+  openTestConnection,
+  removeFaultContainers,
+  startFaultContainers,
+} from '../throw-away.ts';
 
 const project = 'faults';
-const notHere = {
+const unusedUndoHandlers = {
   settle: async () => expect.fail('unused'),
   cleanLedger: async () => expect.fail('unused'),
 };
 
 let engine: Engine;
-let ids: Awaited<ReturnType<typeof bringUp>>;
-let ground: FaultGround;
+let ids: Awaited<ReturnType<typeof startFaultContainers>>;
+let context: FaultContext;
 
 beforeAll(async () => {
   await ensureImages();
   engine = await connectEngine({ host: null, env: process.env });
   await ensureNettools({ engine, env: process.env, project, onStep: () => {} });
-  ids = await bringUp();
+  ids = await startFaultContainers();
   const access = (['victim', 'peer'] as const).map((name) => ({
     member: { name, system: 'redis' as const, container: `paws-top-faults-${name}`, aliases: [] },
   }));
-  const requests = requestsOver({ engine, access: [], seen: seenAs(healthySnapshot()), note: () => {} });
-  ground = { engine, project, access, requests };
+  const requests = bindRequestFaults({ engine, access: [], seen: stackStateOf(healthySnapshot()), note: () => {} });
+  context = { engine, project, access, requests };
 });
 
 afterAll(async () => {
-  await takeAway();
+  await removeFaultContainers();
   engine.close();
 });
 
-function target(name: keyof typeof ids): Target {
+function target(name: keyof typeof ids): DrillTarget {
   return { name, system: 'redis', container: `paws-top-faults-${name}`, containerId: ids[name] };
 }
 
 /** Injects a fault, after checking that an early undo does nothing. `mend` undoes it and checks that a second undo does nothing. */
-async function broken(fault: Fault, name: keyof typeof ids = 'victim') {
-  const { undo, inject } = await prepareFault(fault, target(name), ground);
+async function injectFault(fault: Fault, name: keyof typeof ids = 'victim') {
+  const { undo, inject } = await prepareFault(fault, target(name), context);
   const undoAll = async () => {
-    const said: (string | null)[] = [];
-    for (const each of undo) said.push(await applyUndo(each, { engine, project, ...notHere }));
-    return said;
+    const messages: (string | null)[] = [];
+    for (const each of undo) messages.push(await applyUndo(each, { engine, project, ...unusedUndoHandlers }));
+    return messages;
   };
   const nothing = undo.map(() => null);
   expect(undo.length).toBeGreaterThan(0);
@@ -64,39 +71,39 @@ async function broken(fault: Fault, name: keyof typeof ids = 'victim') {
   expect(at).toBeLessThanOrEqual(Date.now());
   return {
     mend: async () => {
-      const said = await undoAll();
+      const messages = await undoAll();
       expect(await undoAll()).toEqual(nothing);
-      return said;
+      return messages;
     },
   };
 }
 
 const startedAt = async (name: keyof typeof ids) => (await engine.inspect(ids[name]))?.container.startedAt ?? null;
 const state = async (name: keyof typeof ids) => (await engine.inspect(ids[name]))?.container.state;
-const answers = async (name: (typeof names)[number], via?: string) =>
+const waitForPong = async (name: (typeof names)[number], via?: string) =>
   eventually(async () => ((await ask(name, 'ping', via)) === 'pong' ? true : null), 5_000);
 
 test.each(['kill', 'stop'] as const)('%s refuses connections until it is undone', async (kind) => {
-  const { mend } = await broken({ kind });
+  const { mend } = await injectFault({ kind });
   expect(await state('victim')).toBe('exited');
   expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
   expect(await mend()).toEqual(['victim started']);
-  await answers('victim');
+  await waitForPong('victim');
 });
 
 test('restart starts a new process and leaves nothing to undo', async () => {
   const before = await startedAt('victim');
-  const { mend } = await broken({ kind: 'restart' });
+  const { mend } = await injectFault({ kind: 'restart' });
   expect(await startedAt('victim')).toBeGreaterThan(before ?? Number.POSITIVE_INFINITY);
   expect(await mend()).toEqual([null]);
-  await answers('victim');
+  await waitForPong('victim');
 });
 
 test('pause accepts connections but answers no requests', async () => {
-  const { mend } = await broken({ kind: 'pause' });
+  const { mend } = await injectFault({ kind: 'pause' });
   expect(await ask('victim', 'ping')).toBe('no answer');
   expect(await mend()).toEqual(['victim unpaused']);
-  await answers('victim');
+  await waitForPong('victim');
 });
 
 test('crash kills postgres but not its container', async () => {
@@ -112,7 +119,7 @@ test('crash kills postgres but not its container', async () => {
       return exitCode === 0 && ready.output === '1\n' ? Number(output) : null;
     }, 30_000);
   const [before, since] = [await postmaster(), await startedAt('postgres')];
-  const { mend } = await broken({ kind: 'crash' }, 'postgres');
+  const { mend } = await injectFault({ kind: 'crash' }, 'postgres');
   const after = await eventually(async () => {
     const now = await postmaster();
     return now === before ? null : now;
@@ -123,25 +130,25 @@ test('crash kills postgres but not its container', async () => {
 });
 
 test('crash fails with an explanation in a container without postgres', async () => {
-  const { inject } = await prepareFault({ kind: 'crash' }, target('victim'), ground);
+  const { inject } = await prepareFault({ kind: 'crash' }, target('victim'), context);
   await expect(inject()).rejects.toThrow('the postgres process of victim could not be killed: there is none');
 });
 
 test('partition blocks member traffic in both directions, including open connections, but not the host or other containers', async () => {
-  const [standing, other] = [
-    await openLine('peer', addressOf('victim')),
-    await openLine('bystander', addressOf('victim')),
+  const [openConnection, other] = [
+    await openTestConnection('peer', addressOf('victim')),
+    await openTestConnection('bystander', addressOf('victim')),
   ];
-  if (typeof standing === 'string' || typeof other === 'string') return expect.fail(`${standing} ${other}`);
+  if (typeof openConnection === 'string' || typeof other === 'string') return expect.fail(`${openConnection} ${other}`);
   onTestFinished(() => {
-    standing.close();
+    openConnection.close();
     other.close();
   });
-  expect([await standing.ask('ping'), await other.ask('ping')]).toEqual(['pong', 'pong']);
-  const { mend } = await broken({ kind: 'partition', from: 'all' });
+  expect([await openConnection.ask('ping'), await other.ask('ping')]).toEqual(['pong', 'pong']);
+  const { mend } = await injectFault({ kind: 'partition', from: 'all' });
   expect(
     await Promise.all([
-      standing.ask('ping'),
+      openConnection.ask('ping'),
       ask('peer', 'ping', 'victim'),
       ask('victim', 'ping', 'peer'),
       other.ask('ping'),
@@ -157,43 +164,43 @@ test('partition blocks member traffic in both directions, including open connect
 test('isolate disconnects the network, and the undo restores the address, aliases and published port', async () => {
   const before = await engine.control.networksOf(ids.victim);
   expect(before).toMatchObject([{ ipv4: addressOf('victim'), aliases: ['victim-one', 'victim-two'] }]);
-  const { mend } = await broken({ kind: 'isolate' });
+  const { mend } = await injectFault({ kind: 'isolate' });
   expect(await engine.control.networksOf(ids.victim)).toEqual([]);
   expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
   expect(await ask('peer', 'ping', 'victim')).not.toBe('pong');
   expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
   expect(await engine.control.networksOf(ids.victim)).toEqual(before);
-  await answers('victim');
-  for (const via of [addressOf('victim'), 'victim-one', 'victim-two']) await answers('peer', via);
+  await waitForPong('victim');
+  for (const via of [addressOf('victim'), 'victim-one', 'victim-two']) await waitForPong('peer', via);
 });
 
 test('the undo corrects a container that was reconnected with another address and no aliases', async () => {
-  const { mend } = await broken({ kind: 'isolate' });
+  const { mend } = await injectFault({ kind: 'isolate' });
   const wrong = { network: 'paws-top-faults', ipv4: '172.29.78.99', ipv6: null, aliases: [], links: [] };
   await engine.control.connect(ids.victim, wrong);
   expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
-  await answers('peer', 'victim-two');
+  await waitForPong('peer', 'victim-two');
 });
 
 test('the undo reconnects a container that has exited meanwhile, but does not start it', async () => {
-  const { mend } = await broken({ kind: 'isolate' });
+  const { mend } = await injectFault({ kind: 'isolate' });
   await engine.control.kill(ids.victim);
   expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
   expect(await state('victim')).toBe('exited');
   await engine.control.start(ids.victim);
-  await answers('peer', 'victim-one');
+  await waitForPong('peer', 'victim-one');
 });
 
 test('with 50 % packet loss in each direction, about a quarter of the requests are answered', async () => {
   const share = async () => Number(await ask('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 5_000)) / 1000;
-  const whole = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
-  await whole();
-  const { mend } = await broken({ kind: 'loss', percent: 50 });
+  const waitForNoLoss = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
+  await waitForNoLoss();
+  const { mend } = await injectFault({ kind: 'loss', percent: 50 });
   const left = await share();
   expect(left).toBeGreaterThan(0.18); // five standard deviations
   expect(left).toBeLessThan(0.32);
   expect(await mend()).toEqual(['victim: network rules removed']);
-  await whole();
+  await waitForNoLoss();
 });
 
 test('at a rate of 256 kbit/s, 64 KiB take about two seconds', async () => {
@@ -204,17 +211,17 @@ test('at a rate of 256 kbit/s, 64 KiB take about two seconds', async () => {
   };
   const quick = () => eventually(async () => ((await took()) < 500 ? true : null), 20_000);
   await quick();
-  const { mend } = await broken({ kind: 'rate', kbit: 256 });
+  const { mend } = await injectFault({ kind: 'rate', kbit: 256 });
   const slow = await took();
   expect(slow).toBeGreaterThan(1_700);
-  within(slow, 6_000);
+  expectWithinMs(slow, 6_000);
   expect(await mend()).toEqual(['victim: network rules removed']);
   await quick();
 });
 
 test('rate and loss at once are both undone', async () => {
-  const { mend } = await broken({ kind: 'rate', kbit: 100_000 });
-  const { inject } = await prepareFault({ kind: 'loss', percent: 100 }, target('victim'), ground);
+  const { mend } = await injectFault({ kind: 'rate', kbit: 100_000 });
+  const { inject } = await prepareFault({ kind: 'loss', percent: 100 }, target('victim'), context);
   await inject();
   expect(await ask('peer', 'ping', 'victim')).toBe('no answer');
   expect(await mend()).toEqual(['victim: network rules removed']);
@@ -225,9 +232,9 @@ test('delay adds latency if the kernel has netem, and is otherwise rejected with
   const can = await hasNetem(engine.control, ids.victim, project);
   const fault: Fault = { kind: 'delay', ms: 200, jitterMs: 10 };
   if (!can) {
-    await expect(broken(fault)).rejects.toThrow("the engine's kernel cannot delay packets: it has no sch_netem");
+    await expect(injectFault(fault)).rejects.toThrow("the engine's kernel cannot delay packets: it has no sch_netem");
   } else {
-    const { mend } = await broken(fault);
+    const { mend } = await injectFault(fault);
     const begun = performance.now();
     expect(await ask('peer', 'ping', 'victim', 3_000)).toBe('pong');
     expect(performance.now() - begun).toBeGreaterThan(180);
@@ -238,9 +245,9 @@ test('delay adds latency if the kernel has netem, and is otherwise rejected with
 });
 
 test('network rules disappear when the container restarts, leaving nothing to undo', async () => {
-  const { mend } = await broken({ kind: 'partition', from: ['redis'] });
+  const { mend } = await injectFault({ kind: 'partition', from: ['redis'] });
   await engine.control.restart(ids.victim);
-  await answers('peer', 'victim');
+  await waitForPong('peer', 'victim');
   expect(await mend()).toEqual([null]);
 });
 
@@ -250,7 +257,7 @@ test('network faults are refused for a container on the host’s network', async
     { kind: 'partition', from: 'all' },
     { kind: 'isolate' },
   ] as const) {
-    await expect(prepareFault(fault, target('onHost'), ground)).rejects.toMatchObject({ kind: 'precondition' });
+    await expect(prepareFault(fault, target('onHost'), context)).rejects.toMatchObject({ kind: 'precondition' });
   }
   expect(await hasNetem({ ...engine.control, runBeside: () => expect.fail('there') }, ids.onHost, project)).toBe(false);
 });

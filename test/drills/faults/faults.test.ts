@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { System } from '../../../source/base/topology.ts';
-import { type FaultGround, prepareFault } from '../../../source/drills/faults/faults.ts';
-import { requestsOver } from '../../../source/drills/requests.ts';
-import type { ContainerDetails, Control } from '../../../source/engine/types.ts';
-import type { Fault, Seen, Target } from '../../../source/systems/kit/drills/types.ts';
+import type { SystemName } from '../../../source/base/topology.ts';
+import { type FaultContext, prepareFault } from '../../../source/drills/faults/faults.ts';
+import { bindRequestFaults } from '../../../source/drills/requests.ts';
+import type { ContainerControl, ContainerDetails } from '../../../source/engine/types.ts';
+import type { DrillTarget, Fault, StackState } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
@@ -18,18 +18,23 @@ const stack = [
   { ...details('etcd2', 'exited'), networks: [] },
   on('backend', '172.28.4.1'),
 ];
-const member = (name: string, system: System) => ({
+const member = (name: string, system: SystemName) => ({
   member: { name, system, container: `paws-${name}-1`, aliases: [] },
 });
-const target: Target = { name: 'patroni1', system: 'patroni', container: 'paws-patroni1-1', containerId: 'patroni1' };
+const target: DrillTarget = {
+  name: 'patroni1',
+  system: 'patroni',
+  container: 'paws-patroni1-1',
+  containerId: 'patroni1',
+};
 
 async function prepared(
   fault: Fault,
-  given: { all?: readonly ContainerDetails[]; parts?: Partial<Control>; ground?: Partial<FaultGround> } = {},
+  given: { all?: readonly ContainerDetails[]; parts?: Partial<ContainerControl>; ground?: Partial<FaultContext> } = {},
 ) {
   const { control, calls } = fakeControl(given.parts);
   const engine = await fakeEngine(given.all ?? stack, control).connect();
-  const ground: FaultGround = {
+  const ground: FaultContext = {
     engine,
     project: 'paws',
     access: [
@@ -38,7 +43,7 @@ async function prepared(
       member('patroni1', 'patroni'),
       member('patroni2', 'patroni'),
     ],
-    requests: requestsOver({ engine, access: [], seen: {} as Seen, note: () => {} }),
+    requests: bindRequestFaults({ engine, access: [], seen: {} as StackState, note: () => {} }),
     ...given.ground,
   };
   return { ...(await prepareFault(fault, target, ground)), calls };
@@ -47,7 +52,7 @@ async function prepared(
 /** Returns the script that a network fault would run. */
 async function scriptOf(fault: Fault, all = stack): Promise<string> {
   const scripts: string[] = [];
-  const runBeside: Control['runBeside'] = async (id, { argv, project }) => {
+  const runBeside: ContainerControl['runBeside'] = async (id, { argv, project }) => {
     scripts.push(`${id} ${project} ${argv.slice(0, 2).join(' ')}`, argv[2] ?? '');
     return { exitCode: 0, output: 'at 1795458470.750693136\n' };
   };
@@ -101,8 +106,8 @@ test.each([
   [{ kind: 'rate', kbit: 100_000 }, 'tbf rate 100000kbit burst 250000 '],
   [{ kind: 'delay', ms: 100, jitterMs: 0 }, 'netem delay 100ms limit'],
   [{ kind: 'delay', ms: 100, jitterMs: 20 }, 'netem delay 100ms 20ms limit'],
-] as const)('the parameters of %o appear in the script', async (fault, words) => {
-  expect(await scriptOf(fault)).toContain(words);
+] as const)('the parameters of %o appear in the script', async (fault, fragment) => {
+  expect(await scriptOf(fault)).toContain(fragment);
 });
 
 test.each([
@@ -144,7 +149,7 @@ test('a helper failure is reported with its last line of output', async () => {
 
 test('a crash is attempted as the container’s user, then as root', async () => {
   const users: string[] = [];
-  const command: Control['command'] = async (_, __, options) => {
+  const command: ContainerControl['command'] = async (_, __, options) => {
     users.push(options?.user === '0' ? 'root' : 'own');
     return options?.user === '0'
       ? { exitCode: 0, output: 'at 1795458470.5\n' }
@@ -156,25 +161,25 @@ test('a crash is attempted as the container’s user, then as root', async () =>
 });
 
 test('a crash without a usable timestamp is dated to the time of the request', async () => {
-  const command: Control['command'] = async () => ({ exitCode: 0, output: 'at 1795458470.%N\n' });
+  const command: ContainerControl['command'] = async () => ({ exitCode: 0, output: 'at 1795458470.%N\n' });
   const before = Date.now();
   const { inject } = await prepared({ kind: 'crash' }, { parts: { command } });
   expect((await inject()).at).toBeGreaterThanOrEqual(before);
 });
 
 test('leadership changes are delegated to each system, and their undo steps are known in advance', async () => {
-  const told: string[] = [];
+  const calls: string[] = [];
   const undo = { op: 'redis-settle', name: 'priorities', priorities: [] } as const;
   const requests = {
-    'patroni-switchover': { run: async ({ name }: Target) => told.push(`from ${name}`) },
-    'redis-switchover': { undo: async () => [undo], run: async () => told.push('redis') },
+    'patroni-switchover': { run: async ({ name }: DrillTarget) => calls.push(`from ${name}`) },
+    'redis-switchover': { undo: async () => [undo], run: async () => calls.push('redis') },
   };
   const first = await prepared({ kind: 'patroni-switchover' }, { ground: { requests } });
   expect(first.undo).toEqual([]);
   const second = await prepared({ kind: 'redis-switchover' }, { ground: { requests } });
   expect(second.undo).toEqual([undo]);
-  expect(told).toEqual([]);
+  expect(calls).toEqual([]);
   await first.inject();
   await second.inject();
-  expect(told).toEqual(['from patroni1', 'redis']);
+  expect(calls).toEqual(['from patroni1', 'redis']);
 });

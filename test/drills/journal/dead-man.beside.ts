@@ -7,9 +7,9 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, inject, test, vi } from 'vitest';
 import { heal } from '../../../source/commands/stack/heal.ts';
 import { clearNetwork } from '../../../source/drills/faults/fault-network.ts';
-import { takeHealed } from '../../../source/drills/journal/healed-log.ts';
+import { takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { mender } from '../../../source/drills/journal/mender.ts';
+import { createUndoHandler } from '../../../source/drills/journal/mender.ts';
 import { ownerOf } from '../../../source/drills/journal/owner.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { helperLabel } from '../../../source/engine/control.ts';
@@ -17,8 +17,8 @@ import { ensureNettools } from '../../../source/engine/nettools.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { Fault } from '../../../source/systems/kit/drills/types.ts';
 import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
-import { within } from '../../helpers/within.ts';
-import type { Doom } from '../doomed.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
+import type { CrashScenario } from '../doomed.ts';
 
 // These tests mostly wait, including for their turn and alongside other tests.
 vi.setConfig({ maxConcurrency: 40, testTimeout: 240_000 });
@@ -84,19 +84,19 @@ async function container(what: string, stopS = 1): Promise<string> {
   return made.id;
 }
 
-type Look = { readonly state: string | undefined; readonly networks: unknown };
+type ContainerView = { readonly state: string | undefined; readonly networks: unknown };
 
-async function look(id: string): Promise<Look> {
+async function inspectContainer(id: string): Promise<ContainerView> {
   return { state: (await engine.inspect(id))?.container.state, networks: await engine.control.networksOf(id) };
 }
 
 /** Limits concurrent starts, which are CPU-heavy. Waiting is not. */
-const atOnce = 2;
+const maxConcurrentStarts = 2;
 const queue: (() => void)[] = [];
 let busy = 0;
 
 async function inTurn<T>(work: () => Promise<T>): Promise<T> {
-  if (busy >= atOnce) await new Promise<void>((resolve) => queue.push(resolve));
+  if (busy >= maxConcurrentStarts) await new Promise<void>((resolve) => queue.push(resolve));
   else busy++;
   return work().finally(() => {
     const next = queue.shift();
@@ -106,26 +106,26 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
 }
 
 /** Injects a fault into a new container from a child process. Resolves once that process has died or is measuring. */
-async function doom(called: string, fault: Fault, dies: Doom['dies'], deadlineMs = 120_000) {
+async function startCrashScenario(called: string, fault: Fault, dies: CrashScenario['dies'], deadlineMs = 120_000) {
   const what = `${called}-${addresses}`; // unique, so that a retry gets a new container
   const id = await container(what, dies === 'asking' ? 5 : 1);
-  const before = await look(id);
+  const before = await inspectContainer(id);
   const project = `doomed-${what}`;
   const target = { name: what, system: 'redis', container: `${name}-${what}`, containerId: id } as const;
   const peer = { name: 'peer', system: 'etcd', container: `${name}-peer` } as const;
-  const order: Doom = { project, target, peer, fault, dies, deadlineMs };
-  const child = spawn(process.execPath, [join(import.meta.dirname, '..', 'doomed.ts'), JSON.stringify(order)], {
+  const scenario: CrashScenario = { project, target, peer, fault, dies, deadlineMs };
+  const child = spawn(process.execPath, [join(import.meta.dirname, '..', 'doomed.ts'), JSON.stringify(scenario)], {
     env,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   running.add(child);
   const lines = createInterface({ input: child.stdout });
   const exited = once(child, 'exit');
-  const said: string[] = [];
-  lines.on('line', (line) => said.push(line));
-  if (dies === 'measuring') await eventually(() => (said.includes('measuring') ? true : null), 30_000);
+  const output: string[] = [];
+  lines.on('line', (line) => output.push(line));
+  if (dies === 'measuring') await eventually(() => (output.includes('measuring') ? true : null), 30_000);
   else expect((await exited)[1]).toBe('SIGKILL');
-  const deadMan = Number(said[0]);
+  const deadMan = Number(output[0]);
   expect(deadMan).toBeGreaterThan(0);
   const journal = openJournal({ env, project });
   const entry = (await journal.list()).entries[0];
@@ -138,7 +138,7 @@ async function doom(called: string, fault: Fault, dies: Doom['dies'], deadlineMs
 }
 
 /** Waits for a process to exit. Polls, because its parent may be unable to reap it. */
-const gone = (pid: number) => eventually(async () => ((await ownerOf(pid)) === null ? true : null), 10_000);
+const waitForExit = (pid: number) => eventually(async () => ((await ownerOf(pid)) === null ? true : null), 10_000);
 
 const faults: readonly Fault[] = [
   { kind: 'restart' },
@@ -153,10 +153,10 @@ const faults: readonly Fault[] = [
 ];
 const moments = ['before', 'after', 'measuring'] as const;
 /** Faults that are slow enough for the owner to die while the engine is still applying them. */
-const asked = faults.filter(({ kind }) => kind === 'stop' || kind === 'partition');
+const slowFaults = faults.filter(({ kind }) => kind === 'stop' || kind === 'partition');
 const all = [
   ...moments.flatMap((dies) => faults.map((fault) => ({ dies, fault, kind: fault.kind }))),
-  ...asked.map((fault) => ({ dies: 'asking' as const, fault, kind: fault.kind })),
+  ...slowFaults.map((fault) => ({ dies: 'asking' as const, fault, kind: fault.kind })),
 ];
 /** Covers each fault and each moment once. In thorough mode, covers every combination. */
 const cases = (
@@ -164,7 +164,7 @@ const cases = (
 ).toSorted((a, b) => longestFirst(a) - longestFirst(b));
 
 /** Runs the slow cases first: if there is nothing to start, healing waits in case the fault is still pending. */
-function longestFirst({ dies, kind }: { dies: Doom['dies']; kind: Fault['kind'] }): number {
+function longestFirst({ dies, kind }: { dies: CrashScenario['dies']; kind: Fault['kind'] }): number {
   if (kind === 'restart') return 0;
   return dies === 'before' && (kind === 'kill' || kind === 'stop' || kind === 'crash') ? 1 : 2;
 }
@@ -172,7 +172,7 @@ function longestFirst({ dies, kind }: { dies: Doom['dies']; kind: Fault['kind'] 
 const network: ReadonlySet<Fault['kind']> = new Set(['partition', 'loss', 'rate'] as const);
 
 /** The watchdog's expected log message for each fault. A restart needs no undo. */
-const sentences: Partial<Record<Fault['kind'], RegExp>> = {
+const expectedMessages: Partial<Record<Fault['kind'], RegExp>> = {
   kill: / started$/,
   stop: / started$/,
   crash: / started$/,
@@ -187,7 +187,7 @@ test.concurrent.each(cases)(
   'after kill -9 at moment $dies of $kind, the watchdog undoes the fault and leaves nothing behind',
   async ({ dies, fault, kind }) => {
     const { id, before, project, child, exited, deadMan, entry, undone } = await inTurn(() =>
-      doom(`${kind}-${dies}`, fault, dies),
+      startCrashScenario(`${kind}-${dies}`, fault, dies),
     );
     if (dies === 'measuring') {
       child.kill('SIGKILL');
@@ -196,18 +196,18 @@ test.concurrent.each(cases)(
     if (entry === undefined) throw new Error('nothing was in the journal');
     const ms = await undone(60_000);
     // If the owner died during the injection, healing has to wait for a pending fault.
-    if (dies === 'after' || dies === 'measuring') if (kind !== 'restart') within(ms, 15_000);
+    if (dies === 'after' || dies === 'measuring') if (kind !== 'restart') expectWithinMs(ms, 15_000);
     expect(Date.now()).toBeLessThan(entry.deadlineAt);
-    expect(await look(id)).toEqual(before);
+    expect(await inspectContainer(id)).toEqual(before);
     if (network.has(kind)) expect(await clearNetwork(engine.control, id, project)).toBe(false);
-    await gone(deadMan);
-    const told = (await takeHealed(env, project)).map(({ text }) => text);
-    const sentence = sentences[kind];
+    await waitForExit(deadMan);
+    const logged = (await takeHealedRecords(env, project)).map(({ text }) => text);
+    const expectedMessage = expectedMessages[kind];
     // Whether the helper had already started is a race. The checks above confirm that nothing is left.
-    const byChance = dies === 'asking' && network.has(kind) && told.length === 0;
-    if (dies === 'before' || sentence === undefined || byChance) expect(told).toEqual([]);
-    else expect(told).toEqual([expect.stringMatching(sentence)]);
-    expect(await healed(project)).toEqual(['nothing to heal\n']);
+    const byChance = dies === 'asking' && network.has(kind) && logged.length === 0;
+    if (dies === 'before' || expectedMessage === undefined || byChance) expect(logged).toEqual([]);
+    else expect(logged).toEqual([expect.stringMatching(expectedMessage)]);
+    expect(await runHeal(project)).toEqual(['nothing to heal\n']);
     const label = [`${helperLabel}=${project}`];
     await eventually(
       async () => ((await docker.listContainers({ all: true, filters: { label } })).length === 0 ? true : null),
@@ -218,26 +218,26 @@ test.concurrent.each(cases)(
 
 test.concurrent('a fault is undone only once when two heal commands race with the watchdog', async () => {
   const { id, before, project, child, exited, deadMan } = await inTurn(() =>
-    doom('thrice', { kind: 'pause' }, 'measuring'),
+    startCrashScenario('thrice', { kind: 'pause' }, 'measuring'),
   );
   child.kill('SIGKILL');
   await exited;
-  const both = (await Promise.all([healed(project), healed(project)])).flat();
-  await gone(deadMan);
-  const all = [...both, ...(await takeHealed(env, project)).map(({ text }) => text)];
+  const both = (await Promise.all([runHeal(project), runHeal(project)])).flat();
+  await waitForExit(deadMan);
+  const all = [...both, ...(await takeHealedRecords(env, project)).map(({ text }) => text)];
   expect(all.filter((text) => text !== 'nothing to heal\n')).toEqual([
     expect.stringMatching(/^thrice-\d+ unpaused\n?$/),
   ]);
-  expect(await look(id)).toEqual(before);
+  expect(await inspectContainer(id)).toEqual(before);
 });
 
-async function healed(project: string): Promise<readonly string[]> {
+async function runHeal(project: string): Promise<readonly string[]> {
   const out: string[] = [];
   const code = await heal({
     env,
     project,
     connect: () => connectEngine({ host: null, env }),
-    mend: mender(async () => []),
+    mend: createUndoHandler(async () => []),
     write: async (text) => void out.push(text),
     stderr: { write: (text: string) => out.push(text) },
   });
@@ -246,18 +246,20 @@ async function healed(project: string): Promise<readonly string[]> {
 }
 
 test.concurrent('the fault of a hanging owner is undone at its deadline', async () => {
-  const { id, child, deadMan, entry, undone } = await inTurn(() => doom('hung', { kind: 'pause' }, 'measuring', 6_000));
+  const { id, child, deadMan, entry, undone } = await inTurn(() =>
+    startCrashScenario('hung', { kind: 'pause' }, 'measuring', 6_000),
+  );
   child.kill('SIGSTOP');
   if (entry === undefined) throw new Error('nothing was in the journal');
-  expect(await look(id)).toMatchObject({ state: 'paused' });
+  expect(await inspectContainer(id)).toMatchObject({ state: 'paused' });
   await undone(15_000);
   expect(Date.now()).toBeGreaterThanOrEqual(entry.deadlineAt);
-  expect(await look(id)).toMatchObject({ state: 'running' });
-  await gone(deadMan);
+  expect(await inspectContainer(id)).toMatchObject({ state: 'running' });
+  await waitForExit(deadMan);
 });
 
 test.concurrent('while its owner is alive, the watchdog idles in its own session with almost no CPU use', async () => {
-  const { project, child, deadMan } = await inTurn(() => doom('idle', { kind: 'pause' }, 'measuring'));
+  const { project, child, deadMan } = await inTurn(() => startCrashScenario('idle', { kind: 'pause' }, 'measuring'));
   expect(processOf(deadMan).session).toBe(deadMan);
   const cpuMs = await eventually(async () => {
     const before = processOf(deadMan).cpuMs;
@@ -268,7 +270,7 @@ test.concurrent('while its owner is alive, the watchdog idles in its own session
   expect(processOf(deadMan).cpuMs - cpuMs).toBeLessThan(100);
   expect(readdirSync(join(state, 'paws-top', project, 'faults'))).toHaveLength(1);
   child.kill('SIGKILL');
-  await gone(deadMan);
+  await waitForExit(deadMan);
 });
 
 /** proc_pid_stat(5): field 6 is the session; 14 and 15 are the CPU ticks used, at 100 per second. */

@@ -2,16 +2,16 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { deadMan, startDeadMan } from '../../../source/drills/journal/dead-man.ts';
+import { runWatchdog, startWatchdog } from '../../../source/drills/journal/dead-man.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { thisProcess } from '../../../source/drills/journal/owner.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
-import { entryWith, nobody, ownState } from '../journal-entries.ts';
+import { deadOwner, entryWith, tempStateEnv } from '../journal-entries.ts';
 
-const order = { project: 'shop', owner: nobody };
+const order = { project: 'shop', owner: deadOwner };
 const start = (script: string) =>
-  startDeadMan({ order, argv: [process.execPath, '-e', script, '--'], env: process.env });
+  startWatchdog({ order, argv: [process.execPath, '-e', script, '--'], env: process.env });
 
 test.each([
   ['ends at once', 'process.exit(3)', 'the dead-man did not start: exit 3'],
@@ -21,13 +21,13 @@ test.each([
 });
 
 test('a watchdog whose program is missing fails to start', async () => {
-  await expect(startDeadMan({ order, argv: ['/no/such/program'], env: process.env })).rejects.toThrow(
+  await expect(startWatchdog({ order, argv: ['/no/such/program'], env: process.env })).rejects.toThrow(
     'the dead-man did not start: spawn /no/such/program ENOENT',
   );
 });
 
 test('a watchdog that prints ready has started, and receives its arguments', async () => {
-  const file = join(stateDir(ownState(), 'shop').replace(/\/paws-top\/shop$/, ''), 'told');
+  const file = join(stateDir(tempStateEnv(), 'shop').replace(/\/paws-top\/shop$/, ''), 'told');
   const script = `console.log('ready'); require('fs').writeFileSync(${JSON.stringify(file)}, process.argv.at(-1))`;
   const { pid } = await start(script);
   expect(pid).toBeGreaterThan(0);
@@ -35,13 +35,13 @@ test('a watchdog that prints ready has started, and receives its arguments', asy
 });
 
 /** Runs the watchdog's main loop in this process. */
-function standBy(env: NodeJS.ProcessEnv, { owner = nobody, failures = 0 } = {}) {
-  const said = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
-  onTestFinished(() => said.mockRestore());
+function runWatchdogInProcess(env: NodeJS.ProcessEnv, { owner = deadOwner, failures = 0 } = {}) {
+  const stdoutSpy = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  onTestFinished(() => stdoutSpy.mockRestore());
   const mended: string[] = [];
   let failing = failures;
   let looks = 0;
-  const ended = deadMan({
+  const ended = runWatchdog({
     project: 'shop',
     owner,
     env,
@@ -59,22 +59,22 @@ function standBy(env: NodeJS.ProcessEnv, { owner = nobody, failures = 0 } = {}) 
       },
     }),
   });
-  expect(said).toHaveBeenCalledWith('ready\n');
+  expect(stdoutSpy).toHaveBeenCalledWith('ready\n');
   return { ended, mended, looks: () => looks };
 }
 
 test('the watchdog exits if its owner is dead and the journal is empty', async () => {
-  const { ended, mended } = standBy(ownState());
+  const { ended, mended } = runWatchdogInProcess(tempStateEnv());
   await ended;
   expect(mended).toEqual([]);
 });
 
 test('the watchdog leaves a live owner’s entries alone, and exits when they are gone', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const owner = await thisProcess();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ owner, deadlineAt: Date.now() + 60_000 }));
-  const { ended, mended, looks } = standBy(env, { owner });
+  const { ended, mended, looks } = runWatchdogInProcess(env, { owner });
   await expect.poll(() => looks()).toBeGreaterThan(5);
   await journal.remove('one');
   await ended;
@@ -82,13 +82,13 @@ test('the watchdog leaves a live owner’s entries alone, and exits when they ar
 });
 
 test('at the deadline the watchdog undoes only its owner’s faults, and retries if the engine is unreachable', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const owner = await thisProcess();
   const journal = openJournal({ env, project: 'shop' });
   const undo = (name: string) => [{ op: 'unpause', container: 'c', name }] as const;
   await journal.write(entryWith({ id: 'mine', owner, deadlineAt: Date.now() + 50, undo: undo('mine') }));
   await journal.write(entryWith({ id: 'other', undo: undo('other') }));
-  const { ended, mended } = standBy(env, { owner, failures: 1 });
+  const { ended, mended } = runWatchdogInProcess(env, { owner, failures: 1 });
   await ended;
   expect(mended).toEqual(['mine']);
   expect((await journal.list()).entries.map(({ id }) => id)).toEqual(['other']);

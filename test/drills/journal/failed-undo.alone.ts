@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { nettoolsImage } from '../../../source/engine/nettools.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { journalFiles, processes, startDrill } from '../../helpers/drill.ts';
-import { containerOf, ensureStack, eventually, healthy, ours, status } from '../../helpers/stack.ts';
+import { journalFiles, markedProcesses, startDrill } from '../../helpers/drill.ts';
+import { containerOf, ensureStack, eventually, projectArgs, status, waitUntilHealthy } from '../../helpers/stack.ts';
 
 beforeAll(ensureStack);
 
@@ -54,17 +54,17 @@ test('while iptables fails, heal exits 1 and the fault stays in the journal and 
   onTestFinished(async () => {
     rmSync(folder, { recursive: true });
     await running.end();
-    await runCli(['heal', ...ours]);
-    await healthy();
+    await runCli(['heal', ...projectArgs]);
+    await waitUntilHealthy();
   }, 150_000);
   await running.says(/^recovering:/m, 100_000);
   const repair = breakIptables();
   onTestFinished(repair);
   // Kill the watchdog too, or it would heal as soon as iptables works again.
-  for (const pid of processes()) process.kill(pid, 'SIGKILL');
+  for (const pid of markedProcesses()) process.kill(pid, 'SIGKILL');
   await running.finished;
 
-  const failed = await runCli(['heal', ...ours]);
+  const failed = await runCli(['heal', ...projectArgs]);
   expect(failed).toMatchObject({ code: 1, stderr: expect.stringContaining('Permission denied') });
   expect(rules(workingImage)).toContain('-j DROP');
   expect(journalFiles()).toHaveLength(1);
@@ -76,7 +76,7 @@ test('while iptables fails, heal exits 1 and the fault stays in the journal and 
   expect(report.verdict.reasons.map(({ text }) => text).join()).toMatch(/partition.*sentinel3/);
 
   repair();
-  expect((await runCli(['heal', ...ours])).code).toBe(0);
+  expect((await runCli(['heal', ...projectArgs])).code).toBe(0);
   expect(rules(nettoolsImage)).not.toContain('PAWS-TOP');
   expect(journalFiles()).toEqual([]);
   await eventually(async () => ((await status()).code === 0 ? true : null), 20_000);

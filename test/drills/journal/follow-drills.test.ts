@@ -1,16 +1,16 @@
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import type { Told } from '../../../source/base/events.ts';
+import type { EventInput } from '../../../source/base/events.ts';
 import { openFaultLog } from '../../../source/drills/journal/fault-log.ts';
 import { followDrills } from '../../../source/drills/journal/follow-drills.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
-import { keepReport } from '../../../source/drills/report/history.ts';
+import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
-import { cascade, notRun, patroniLeaderKill } from '../../helpers/drill-reports.ts';
-import { entryWith, ownState } from '../journal-entries.ts';
+import { cascade, notRunReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
 let env: NodeJS.ProcessEnv;
-let told: Told[];
-const texts = () => told.map(({ text }) => text);
+let events: EventInput[];
+const texts = () => events.map(({ text }) => text);
 const journal = () => openJournal({ env, project: 'shop' });
 const write = (parts: Partial<JournalEntry>) => journal().write(entryWith({ createdAt: Date.now(), ...parts }));
 const ledgers = { id: 'l', what: 'rows and keys of the ledgers' };
@@ -18,8 +18,8 @@ const cleaning = [{ op: 'clean-ledger', name: 'ledger of redis', system: 'redis'
 const now = () => new Date().toISOString();
 
 beforeEach(() => {
-  env = ownState();
-  told = [];
+  env = tempStateEnv();
+  events = [];
 });
 
 /** Starts following the journal. */
@@ -29,7 +29,7 @@ function follow(): void {
     env,
     project,
     log: openFaultLog(env, project),
-    tell: (event) => told.push(event),
+    tell: (event) => events.push(event),
     systemOf: (member) => (member.startsWith('redis') ? 'redis' : null),
     everyMs: 10,
   });
@@ -42,7 +42,7 @@ test('another process’s drill emits its start, the faults that the engine does
   const undo = [{ op: 'clear-network', container: 'c1', name: 'redis1' }] as const;
   await write({ id: 'f', drill: 'redis-master-partition', what: 'partition: redis1', undo });
   await expect.poll(() => texts()).toEqual(['drill redis-master-partition begins', 'partition of redis1']);
-  expect(told[1]).toMatchObject({
+  expect(events[1]).toMatchObject({
     source: 'paws-top',
     system: 'redis',
     subject: 'redis1',
@@ -51,9 +51,9 @@ test('another process’s drill emits its start, the faults that the engine does
   });
   await journal().remove('f');
   await journal().remove('l');
-  await keepReport(env, 'shop', { ...patroniLeaderKill, startedAt: now(), endedAt: now() });
-  await expect.poll(() => told).toHaveLength(3);
-  expect(told[2]).toMatchObject({
+  await saveDrillReport(env, 'shop', { ...patroniLeaderKill, startedAt: now(), endedAt: now() });
+  await expect.poll(() => events).toHaveLength(3);
+  expect(events[2]).toMatchObject({
     level: 'good',
     text: expect.stringMatching(
       /^drill patroni-leader-kill passed: writable after [\d.]+ s, redundant after [\d.]+ s, \d+ lost$/,
@@ -68,12 +68,12 @@ test('faults that the engine reports are skipped, and each drill report is emitt
   await expect.poll(() => texts()).toEqual(['drill patroni-leader-pause begins']);
   await journal().remove('k');
   await journal().remove('l');
-  await keepReport(env, 'shop', { ...cascade, startedAt: now(), endedAt: now() });
-  await expect.poll(() => told).toHaveLength(2);
+  await saveDrillReport(env, 'shop', { ...cascade, startedAt: now(), endedAt: now() });
+  await expect.poll(() => events).toHaveLength(2);
   expect(texts()[1]).toMatch(/^drill cascade passed: .*patroni writable after .* · /);
-  await keepReport(env, 'shop', { ...notRun, startedAt: now(), endedAt: now() });
-  await expect.poll(() => told).toHaveLength(3);
-  expect(told[2]).toMatchObject({ level: 'info', text: expect.stringMatching(/was not run: /) });
+  await saveDrillReport(env, 'shop', { ...notRunReport, startedAt: now(), endedAt: now() });
+  await expect.poll(() => events).toHaveLength(3);
+  expect(events[2]).toMatchObject({ level: 'info', text: expect.stringMatching(/was not run: /) });
 });
 
 test('another process’s action is marked as a cause until it ends, and this process’s actions are skipped', async () => {
@@ -82,11 +82,11 @@ test('another process’s action is marked as a cause until it ends, and this pr
   await write({ id: 'a', what: 'change of profile to minimal', ...ownedBy(process.ppid) });
   await write({ id: 'b', what: 'planned switchover to redis2', ...ownedBy(process.pid) });
   await expect.poll(() => texts()).toEqual(['change of profile to minimal']);
-  expect(told[0]).toMatchObject({ mark: 'cause', system: null, by: 'action change of profile to minimal' });
+  expect(events[0]).toMatchObject({ mark: 'cause', system: null, by: 'action change of profile to minimal' });
   await journal().remove('a');
   await journal().remove('b');
   await expect.poll(() => texts().slice(1)).toEqual(['change of profile to minimal is over']);
-  expect(told[1]).not.toHaveProperty('mark');
+  expect(events[1]).not.toHaveProperty('mark');
 });
 
 test('journal entries from before the start are ignored', async () => {

@@ -3,21 +3,21 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { type HealOptions, healJournals } from '../../../source/drills/journal/heal.ts';
-import { noteHealed, takeHealed } from '../../../source/drills/journal/healed-log.ts';
+import { appendHealedRecord, takeHealedRecords } from '../../../source/drills/journal/healed-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { thisProcess } from '../../../source/drills/journal/owner.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
 import { fakeEngine } from '../../helpers/fake-engine.ts';
-import { entryWith, ownState } from '../journal-entries.ts';
+import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
 const unpause = (name: string): Undo => ({ op: 'unpause', container: `id-${name}`, name });
 const start = (name: string): Undo => ({ op: 'start', container: `id-${name}`, name });
 
 /** Creates a journal with these entries, and helpers that record what healing does. */
 async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOptions> = {}) {
-  const env = ownState();
+  const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   for (const entry of entries) await journal.write(entry);
   const said: string[] = [];
@@ -32,7 +32,7 @@ async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOp
       return engineAt(host ?? 'unix:///usual');
     },
     mend: async (undo) => `${undo.name}: ${undo.op}`,
-    say: (sentence) => said.push(sentence),
+    say: (message) => said.push(message),
     ...parts,
   };
   const left = async () => (await journal.list()).entries.map(({ id }) => id);
@@ -65,10 +65,10 @@ test('an entry with nothing to undo is removed silently', async () => {
 });
 
 test('healing waits for a fault that a dead process has only just requested', async () => {
-  let asked = 0;
+  let calls = 0;
   const waits: [string, number][] = [];
   const { heal, said, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')] })], {
-    mend: async ({ name }) => (++asked === 1 ? null : `${name} started`),
+    mend: async ({ name }) => (++calls === 1 ? null : `${name} started`),
     onWait: ({ id }, until) => waits.push([id, until]),
   });
   expect(await heal()).toBe(1);
@@ -96,11 +96,11 @@ test('healing does not wait for a pending fault if its owner is alive', async ()
 });
 
 test('after an unanswered engine request, healing waits for the fault even if its owner is alive', async () => {
-  let asked = 0;
+  let calls = 0;
   const owner = await thisProcess();
   const { heal, said, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
     unanswered: true,
-    mend: async ({ name }) => (++asked === 1 ? null : `${name} started`),
+    mend: async ({ name }) => (++calls === 1 ? null : `${name} started`),
   });
   expect(await heal()).toBe(1);
   expect(said).toEqual(['etcd1 started']);
@@ -164,10 +164,10 @@ test('a failed undo keeps its entry without blocking the others, and the error l
 });
 
 test('an unreachable engine is tried once, its entries stay, and the error kind is no-engine', async () => {
-  let asked = 0;
+  let calls = 0;
   const { heal, left } = await journalOf([entryWith({ id: 'a' }), entryWith({ id: 'b' })], {
     connect: async () => {
-      asked++;
+      calls++;
       throw new StackError('no-engine', 'no container engine answers at unix:///x');
     },
   });
@@ -175,7 +175,7 @@ test('an unreachable engine is tried once, its entries stay, and the error kind 
     kind: 'no-engine',
     message: 'pause of patroni2 in "shop" could not be undone: no container engine answers at unix:///x',
   });
-  expect(asked).toBe(1);
+  expect(calls).toBe(1);
   expect(await left()).toEqual(['a', 'b']);
 });
 
@@ -230,21 +230,21 @@ test('an unreadable entry is reported while the others are undone', async () => 
 });
 
 test('the watchdog’s undo records are returned only once', async () => {
-  const env = ownState();
-  expect(await takeHealed(env, 'shop')).toEqual([]);
+  const env = tempStateEnv();
+  expect(await takeHealedRecords(env, 'shop')).toEqual([]);
   const healed = [
     { at: 1_000, project: 'shop', text: 'patroni2 unpaused' },
     { at: 2_000, project: 'shop', text: 'redis1 started' },
   ];
-  for (const each of healed) await noteHealed(env, each);
-  const told = await Promise.all([takeHealed(env, 'shop'), takeHealed(env, 'shop')]);
-  expect(told.flat()).toEqual(healed);
-  expect(await takeHealed(env, 'shop')).toEqual([]);
+  for (const each of healed) await appendHealedRecord(env, each);
+  const results = await Promise.all([takeHealedRecords(env, 'shop'), takeHealedRecords(env, 'shop')]);
+  expect(results.flat()).toEqual(healed);
+  expect(await takeHealedRecords(env, 'shop')).toEqual([]);
 });
 
 test('the watchdog’s undo log has a size limit', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const text = 'x'.repeat(8_000);
-  for (let at = 0; at < 20; at++) await noteHealed(env, { at, project: 'shop', text });
-  expect((await takeHealed(env, 'shop')).length).toBe(9);
+  for (let at = 0; at < 20; at++) await appendHealedRecord(env, { at, project: 'shop', text });
+  expect((await takeHealedRecords(env, 'shop')).length).toBe(9);
 });

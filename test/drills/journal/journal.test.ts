@@ -2,10 +2,10 @@ import { mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { listAllJournals, openJournal } from '../../../source/drills/journal/journal.ts';
-import { anythingLeft } from '../../../source/drills/journal/left-behind.ts';
+import { hasJournalLeftovers } from '../../../source/drills/journal/left-behind.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { Undo } from '../../../source/systems/kit/drills/types.ts';
-import { entryWith, ownState } from '../journal-entries.ts';
+import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
 const network = { network: 'shop_default', ipv4: '172.28.1.2', ipv6: null, aliases: ['patroni2'], links: [] };
 const everyUndo: readonly Undo[] = [
@@ -20,7 +20,7 @@ const everyUndo: readonly Undo[] = [
 const folderOf = (env: NodeJS.ProcessEnv) => join(stateDir(env, 'shop'), 'faults');
 
 test('entries are listed as written, oldest first, until they are removed', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   expect(await journal.list()).toEqual({ entries: [], unreadable: [] });
   const later = entryWith({ id: 'a', createdAt: 2_000, undo: everyUndo, host: 'tcp://h:1', engine: 'tcp://h:1' });
@@ -34,7 +34,7 @@ test('entries are listed as written, oldest first, until they are removed', asyn
 });
 
 test('entry files have mode 0600, and partly written files are ignored', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ id: 'a' }));
   expect(readdirSync(folderOf(env))).toEqual(['a.json']);
@@ -69,7 +69,7 @@ test.each([
     'it tells of another entry, "x" of project "other"',
   ],
 ])('a file with %s is reported and kept, and does not hide other entries', async (_, text, why) => {
-  const env = ownState();
+  const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ id: 'good' }));
   const path = join(folderOf(env), 'x.json');
@@ -81,19 +81,19 @@ test.each([
 });
 
 test('an id that would escape the directory is rejected', async () => {
-  const journal = openJournal({ env: ownState(), project: 'shop' });
+  const journal = openJournal({ env: tempStateEnv(), project: 'shop' });
   await expect(journal.write(entryWith({ id: '../secrets' }))).rejects.toThrow('is no name for an entry');
 });
 
 test('the startup check finds any project with an entry, and nothing once the entries are gone', async () => {
-  const env = ownState();
-  expect(anythingLeft(env)).toBe(false);
+  const env = tempStateEnv();
+  expect(hasJournalLeftovers(env)).toBe(false);
   expect(listAllJournals(env)).toEqual([]);
   mkdirSync(stateDir(env, 'never-broken'), { recursive: true });
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({}));
-  expect(anythingLeft(env)).toBe(true);
+  expect(hasJournalLeftovers(env)).toBe(true);
   expect(listAllJournals(env).map(({ project }) => project)).toEqual(['shop']);
   await journal.remove('one');
-  expect(anythingLeft(env)).toBe(false);
+  expect(hasJournalLeftovers(env)).toBe(false);
 });

@@ -3,14 +3,14 @@ import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { type Lock, tryLock, withLock } from '../../../source/drills/journal/lock.ts';
+import { type FileLock, tryLock, withLock } from '../../../source/drills/journal/lock.ts';
 import { thisProcess } from '../../../source/drills/journal/owner.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
-import { nobody, ownState } from '../journal-entries.ts';
+import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 
 const lockIn = (env: NodeJS.ProcessEnv) => join(stateDir(env, 'shop'), 'drilling');
 
-async function taken(folder: string): Promise<Lock> {
+async function acquire(folder: string): Promise<FileLock> {
   const lock = await tryLock(folder);
   if ('heldBy' in lock) throw new Error(`held by ${lock.heldBy.pid}`);
   return lock;
@@ -18,46 +18,46 @@ async function taken(folder: string): Promise<Lock> {
 
 function abandon(folder: string): void {
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, `${nobody.pid}_${nobody.startedAt}_0`), '');
+  writeFileSync(join(folder, `${deadOwner.pid}_${deadOwner.startedAt}_0`), '');
 }
 
 test('a second contender gets the holder’s identity, and acquires the lock once it is released', async () => {
-  const folder = lockIn(ownState());
-  const first = await taken(folder);
+  const folder = lockIn(tempStateEnv());
+  const first = await acquire(folder);
   expect(await tryLock(folder)).toEqual({ heldBy: await thisProcess() });
   await first.release();
-  await (await taken(folder)).release();
+  await (await acquire(folder)).release();
   expect(readdirSync(folder)).toEqual([]);
 });
 
 test('exactly one of two simultaneous contenders gets the lock', async () => {
-  const folder = lockIn(ownState());
+  const folder = lockIn(tempStateEnv());
   const both = await Promise.all([tryLock(folder), tryLock(folder)]);
   expect(both.filter((lock) => 'release' in lock)).toHaveLength(1);
 });
 
 test('the lock is released when its holder dies', async () => {
-  const folder = lockIn(ownState());
+  const folder = lockIn(tempStateEnv());
   abandon(folder);
-  await (await taken(folder)).release();
+  await (await acquire(folder)).release();
   expect(readdirSync(folder)).toEqual([]);
 });
 
 test('waiting times out with an error that names the holder, and failed work releases the lock', async () => {
-  const folder = lockIn(ownState());
-  const lock = await taken(folder);
+  const folder = lockIn(tempStateEnv());
+  const lock = await acquire(folder);
   const waiting = withLock(folder, async () => 'done', { waitMs: 60, what: 'healing' });
   await expect(waiting).rejects.toThrow(`process ${process.pid} is healing already; wait until it is done`);
   await lock.release();
   const failing = withLock(folder, () => Promise.reject(new Error('no')), { waitMs: 0, what: 'healing' });
   await expect(failing).rejects.toThrow('no');
-  await (await taken(folder)).release();
+  await (await acquire(folder)).release();
 });
 
 test('processes that race for a dead holder’s lock never hold it at the same time', {
   timeout: 60_000,
 }, async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const folder = lockIn(env);
   abandon(folder);
   const notes = join(stateDir(env, 'shop'), 'notes');

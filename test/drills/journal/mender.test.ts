@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { mender } from '../../../source/drills/journal/mender.ts';
+import { createUndoHandler } from '../../../source/drills/journal/mender.ts';
 import type { Access, Engine } from '../../../source/engine/types.ts';
 import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
 import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore-undo.ts';
 
 test('the ledger cleanup of a removed stack is abandoned rather than reported forever', async () => {
   const undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' } as const;
-  const said = await mender(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Engine);
-  expect(said).toBe('ledger of redis given up, since the stack is gone');
+  const message = await createUndoHandler(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Engine);
+  expect(message).toBe('ledger of redis given up, since the stack is gone');
 });
 
 const syncCount: Undo = {
@@ -31,7 +31,7 @@ const priorities: Undo = {
 };
 
 const heal = (undo: Undo, engine: object, access: readonly object[] = []) =>
-  mender(async () => access as readonly Access[])(
+  createUndoHandler(async () => access as readonly Access[])(
     undo,
     { project: 'shop' } as JournalEntry,
     { list: async () => [], ...engine } as unknown as Engine,

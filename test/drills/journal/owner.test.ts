@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { isAlive, ownerOf, thisProcess } from '../../../source/drills/journal/owner.ts';
-import { nobody } from '../journal-entries.ts';
+import { deadOwner } from '../journal-entries.ts';
 
 test('this process is alive, and a nonexistent process is not', async () => {
   expect(await isAlive(await thisProcess())).toBe(true);
-  expect(await isAlive(nobody)).toBe(false);
+  expect(await isAlive(deadOwner)).toBe(false);
 });
 
 test('a running process is not mistaken for dead when file descriptors run out', async () => {

@@ -2,18 +2,24 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerState } from '../../../source/base/topology.ts';
 import { applyUndo } from '../../../source/drills/journal/undo.ts';
-import type { Control, NetworkSettings } from '../../../source/engine/types.ts';
+import type { ContainerControl, NetworkSettings } from '../../../source/engine/types.ts';
 import type { Undo } from '../../../source/systems/kit/drills/types.ts';
 import { fakeControl } from '../../helpers/fake-control.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
 
-const place: NetworkSettings = { network: 'paws', ipv4: '172.28.3.1', ipv6: null, aliases: ['redis1'], links: [] };
+const networkSettings: NetworkSettings = {
+  network: 'paws',
+  ipv4: '172.28.3.1',
+  ipv6: null,
+  aliases: ['redis1'],
+  links: [],
+};
 const of = <Op extends 'start' | 'end' | 'unpause' | 'clear-network'>(op: Op) =>
   ({ op, container: 'c1', name: 'redis1' }) as const;
-const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [place] } as const;
+const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [networkSettings] } as const;
 
 /** Applies an undo step on a fake engine that obeys every request, except as overridden by `parts`. */
-async function undone(undo: Undo, initial: ContainerState | null, parts: Partial<Control> = {}) {
+async function runUndo(undo: Undo, initial: ContainerState | null, parts: Partial<ContainerControl> = {}) {
   let state = initial;
   let networks: readonly NetworkSettings[] = [];
   const becomes = (next: ContainerState) => async () => {
@@ -37,52 +43,52 @@ async function undone(undo: Undo, initial: ContainerState | null, parts: Partial
 }
 
 test.each(['created', 'exited', 'dead'] as const)('a container that is %s is started', async (state) => {
-  expect(await undone(of('start'), state)).toEqual({ said: 'redis1 started', calls: ['start c1'] });
+  expect(await runUndo(of('start'), state)).toEqual({ said: 'redis1 started', calls: ['start c1'] });
 });
 
 test.each(['running', 'paused', 'restarting', 'removing', null] as const)(
   'a container that is %s is not started',
   async (state) => {
-    expect(await undone(of('start'), state)).toEqual({ said: null, calls: [] });
+    expect(await runUndo(of('start'), state)).toEqual({ said: null, calls: [] });
   },
 );
 
 test('only a paused container is unpaused', async () => {
-  expect(await undone(of('unpause'), 'paused')).toEqual({ said: 'redis1 unpaused', calls: ['unpause c1'] });
-  expect(await undone(of('unpause'), 'running')).toEqual({ said: null, calls: [] });
+  expect(await runUndo(of('unpause'), 'paused')).toEqual({ said: 'redis1 unpaused', calls: ['unpause c1'] });
+  expect(await runUndo(of('unpause'), 'running')).toEqual({ said: null, calls: [] });
 });
 
 test('a stand-in container is killed, and one that is already gone is not an error', async () => {
-  expect(await undone(of('end'), 'running')).toEqual({ said: 'redis1 ended', calls: ['kill c1'] });
-  expect(await undone(of('end'), null)).toEqual({ said: null, calls: [] });
+  expect(await runUndo(of('end'), 'running')).toEqual({ said: 'redis1 ended', calls: ['kill c1'] });
+  expect(await runUndo(of('end'), null)).toEqual({ said: null, calls: [] });
 });
 
 test('losing a race to another process is not a failure, but an engine timeout is', async () => {
   const fails = (kind: 'not-running' | 'timeout') => async () => {
     throw new StackError(kind, 'it does not');
   };
-  expect((await undone(of('end'), 'exited', { kill: fails('not-running') })).said).toBe(null);
-  await expect(undone(of('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
+  expect((await runUndo(of('end'), 'exited', { kill: fails('not-running') })).said).toBe(null);
+  await expect(runUndo(of('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
     kind: 'timeout',
   });
-  expect((await undone(of('clear-network'), 'running', { runBeside: fails('not-running') })).said).toBe(null);
+  expect((await runUndo(of('clear-network'), 'running', { runBeside: fails('not-running') })).said).toBe(null);
 });
 
 test('an undo that the engine accepts but that has no effect fails', async () => {
   const ignore = async () => {};
   const results = await Promise.allSettled([
-    undone(of('start'), 'exited', { start: ignore }),
-    undone(of('unpause'), 'paused', { unpause: ignore }),
-    undone(of('end'), 'running', { kill: ignore }),
-    undone(connect, 'running', { connect: ignore }),
+    runUndo(of('start'), 'exited', { start: ignore }),
+    runUndo(of('unpause'), 'paused', { unpause: ignore }),
+    runUndo(of('end'), 'running', { kill: ignore }),
+    runUndo(connect, 'running', { connect: ignore }),
   ]);
   expect(results).toMatchObject(Array(4).fill({ status: 'rejected', reason: { kind: 'rejected' } }));
 });
 
 test('a disconnected container is reconnected with its original settings', async () => {
-  expect(await undone(connect, 'running')).toEqual({
+  expect(await runUndo(connect, 'running')).toEqual({
     said: 'redis1 back on network paws with 172.28.3.1',
-    calls: [`connect c1 ${JSON.stringify(place)}`],
+    calls: [`connect c1 ${JSON.stringify(networkSettings)}`],
   });
 });
 
@@ -90,39 +96,41 @@ test.each([
   ['address', { ipv4: null }],
   ['names', { aliases: [] }],
 ] as const)('a container with the wrong %s is reconnected', async (_, wrong) => {
-  const { said, calls } = await undone(connect, 'running', { networksOf: async () => [{ ...place, ...wrong }] });
+  const { said, calls } = await runUndo(connect, 'running', {
+    networksOf: async () => [{ ...networkSettings, ...wrong }],
+  });
   expect(said).toBe('redis1 back on network paws with 172.28.3.1');
-  expect(calls).toEqual(['disconnect c1 paws', `connect c1 ${JSON.stringify(place)}`]);
+  expect(calls).toEqual(['disconnect c1 paws', `connect c1 ${JSON.stringify(networkSettings)}`]);
 });
 
 test('a correctly connected container is left alone, even if the engine added an alias', async () => {
-  const networksOf = async () => [{ ...place, aliases: ['redis1', 'added'] }];
-  expect(await undone(connect, 'running', { networksOf })).toEqual({ said: null, calls: [] });
+  const networksOf = async () => [{ ...networkSettings, aliases: ['redis1', 'added'] }];
+  expect(await runUndo(connect, 'running', { networksOf })).toEqual({ said: null, calls: [] });
 });
 
 test('a removed network does not make the undo fail', async () => {
-  const connectFails: Control['connect'] = async () => {
+  const connectFails: ContainerControl['connect'] = async () => {
     throw new StackError('rejected', 'no such thing', { cause: Object.assign(new Error('404'), { statusCode: 404 }) });
   };
-  expect((await undone(connect, 'running', { connect: connectFails })).said).toBe(
+  expect((await runUndo(connect, 'running', { connect: connectFails })).said).toBe(
     'redis1 not back on network paws, which is gone',
   );
 });
 
 test('network rules are cleared only if the namespace exists, and reported only if there were any', async () => {
   const clears = (output: string) => ({ runBeside: async () => ({ exitCode: 0, output }) });
-  expect((await undone(of('clear-network'), 'running', clears('cleared\n'))).said).toBe(
+  expect((await runUndo(of('clear-network'), 'running', clears('cleared\n'))).said).toBe(
     'redis1: network rules removed',
   );
-  expect((await undone(of('clear-network'), 'paused', clears(''))).said).toBe(null);
+  expect((await runUndo(of('clear-network'), 'paused', clears(''))).said).toBe(null);
   const never = { runBeside: async () => expect.fail('there is nothing to run beside') };
-  expect((await undone(of('clear-network'), 'exited', never)).said).toBe(null);
+  expect((await runUndo(of('clear-network'), 'exited', never)).said).toBe(null);
   const fails = { runBeside: async () => ({ exitCode: 4, output: 'no permission\n' }) };
-  await expect(undone(of('clear-network'), 'running', fails)).rejects.toThrow('no permission');
+  await expect(runUndo(of('clear-network'), 'running', fails)).rejects.toThrow('no permission');
 });
 
 test('Redis and ledger undo steps are delegated to their handlers', async () => {
   const settle = { op: 'redis-settle', name: 'redis priorities', priorities: [] } as const;
-  expect((await undone(settle, null)).said).toBe('settled');
-  expect((await undone({ op: 'clean-ledger', name: 'rows', system: 'redis', run: 'r1' }, null)).said).toBe(null);
+  expect((await runUndo(settle, null)).said).toBe('settled');
+  expect((await runUndo({ op: 'clean-ledger', name: 'rows', system: 'redis', run: 'r1' }, null)).said).toBe(null);
 });

@@ -3,10 +3,10 @@ import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { thisProcess } from '../../../source/drills/journal/owner.ts';
 import { readUnhealed } from '../../../source/drills/journal/unhealed.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
-import { nobody, ownState } from '../journal-entries.ts';
+import { deadOwner, tempStateEnv } from '../journal-entries.ts';
 
 test('a fault counts as unhealed on its own engine once its owner has died, missed the deadline or failed to undo it', async () => {
-  const env = ownState();
+  const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   const base: Omit<JournalEntry, 'id' | 'what'> = {
     schema: 1,
@@ -20,11 +20,11 @@ test('a fault counts as unhealed on its own engine once its owner has died, miss
     owner: await thisProcess(),
   };
   const entries: Record<string, Partial<JournalEntry>> = {
-    dead: { owner: nobody },
-    elsewhere: { owner: nobody, engine: 'ssh://b' },
+    dead: { owner: deadOwner },
+    elsewhere: { owner: deadOwner, engine: 'ssh://b' },
     failed: { failure: 'timeout' },
     late: { deadlineAt: 2 },
-    ledger: { owner: nobody, undo: [{ op: 'clean-ledger', name: 'ledger', system: 'redis', run: 'r' }] },
+    ledger: { owner: deadOwner, undo: [{ op: 'clean-ledger', name: 'ledger', system: 'redis', run: 'r' }] },
     running: {},
   };
   for (const [id, change] of Object.entries(entries)) await journal.write({ ...base, id, what: id, ...change });

@@ -6,17 +6,17 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { openFaultLog } from '../../../source/drills/journal/fault-log.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { thisProcess } from '../../../source/drills/journal/owner.ts';
-import { createWhoDid } from '../../../source/drills/journal/who-did.ts';
+import { createEventAttributor } from '../../../source/drills/journal/who-did.ts';
 import { stateDir } from '../../../source/engine/state-dir.ts';
 import type { JournalEntry } from '../../../source/systems/kit/drills/types.ts';
-import { entryWith, ownState } from '../journal-entries.ts';
+import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
 let env: NodeJS.ProcessEnv;
 let now = 0;
 const write = (parts: Partial<JournalEntry>) => openJournal({ env, project: 'shop' }).write(entryWith(parts));
 const remove = (id = 'one') => openJournal({ env, project: 'shop' }).remove(id);
-const ask = () =>
-  createWhoDid(
+const newAttributor = () =>
+  createEventAttributor(
     openFaultLog(
       env,
       () => 'shop',
@@ -27,7 +27,7 @@ const changing = { drill: 'action', what: 'change of profile to minimal', undo: 
 const container = (action: string, id = 'c2') => ({ id, action });
 
 beforeEach(() => {
-  env = ownState();
+  env = tempStateEnv();
   now = 1_000;
 });
 
@@ -36,29 +36,29 @@ describe('a container event', () => {
 
   test('is attributed to the drill that journaled an undo step for the container', async () => {
     await write({ createdAt: 1_000 });
-    const whoDid = ask();
-    expect(whoDid(container('pause'), 1_005)).toBe(drill);
-    expect(whoDid(container('pause', 'c3'), 1_005)).toBeNull();
-    expect(whoDid(container('health_status: healthy'), 1_005)).toBeNull();
+    const attribute = newAttributor();
+    expect(attribute(container('pause'), 1_005)).toBe(drill);
+    expect(attribute(container('pause', 'c3'), 1_005)).toBeNull();
+    expect(attribute(container('health_status: healthy'), 1_005)).toBeNull();
   });
 
   test('is not attributed if there is no entry, only a later one, or one of another project', async () => {
-    expect(ask()(container('die'), 1_000)).toBeNull();
+    expect(newAttributor()(container('die'), 1_000)).toBeNull();
     await write({ createdAt: 9_000 });
-    expect(ask()(container('die'), 1_000)).toBeNull();
-    expect(createWhoDid(openFaultLog(env, () => 'other'))(container('die'), 9_500)).toBeNull();
-    expect(createWhoDid(openFaultLog(env, () => ''))(container('die'), 9_500)).toBeNull();
+    expect(newAttributor()(container('die'), 1_000)).toBeNull();
+    expect(createEventAttributor(openFaultLog(env, () => 'other'))(container('die'), 9_500)).toBeNull();
+    expect(createEventAttributor(openFaultLog(env, () => ''))(container('die'), 9_500)).toBeNull();
   });
 
   test('caused by an undo is attributed to the drill once, even after its entry is gone', async () => {
     await write({ createdAt: 1_000 });
-    const whoDid = ask();
-    expect(whoDid(container('pause'), 1_005)).toBe(drill);
+    const attribute = newAttributor();
+    expect(attribute(container('pause'), 1_005)).toBe(drill);
     await remove();
     now = 21_000;
-    expect(whoDid(container('unpause'), 20_990)).toBe(drill);
-    expect(whoDid(container('pause'), 21_500)).toBeNull();
-    expect(whoDid(container('unpause'), 22_000)).toBeNull();
+    expect(attribute(container('unpause'), 20_990)).toBe(drill);
+    expect(attribute(container('pause'), 21_500)).toBeNull();
+    expect(attribute(container('unpause'), 22_000)).toBeNull();
   });
 
   test('can no longer be attributed a minute after the undo', async () => {
@@ -78,41 +78,41 @@ describe('a container event', () => {
 
   test('is attributed to a profile change in progress, for any container', async () => {
     await write({ ...changing, owner: await thisProcess() });
-    const whoDid = ask();
-    expect(whoDid(container('die', 'any'), 1_500)).toBe('action change of profile to minimal');
+    const attribute = newAttributor();
+    expect(attribute(container('die', 'any'), 1_500)).toBe('action change of profile to minimal');
     await remove();
     now = 5_000;
-    expect(whoDid(container('start', 'any'), 6_000)).toBeNull();
+    expect(attribute(container('start', 'any'), 6_000)).toBeNull();
   });
 
   test('is not attributed to a profile change that was killed, even if its entry remains', async () => {
     const child = spawn('sleep', ['60']);
     await once(child, 'spawn');
     await write({ ...changing, owner: { pid: child.pid ?? 0, startedAt: 'then' } });
-    const whoDid = ask();
-    expect(whoDid(container('die', 'any'), 1_200)).toBe('action change of profile to minimal');
+    const attribute = newAttributor();
+    expect(attribute(container('die', 'any'), 1_200)).toBe('action change of profile to minimal');
     child.kill('SIGKILL');
     await once(child, 'exit');
     now = 5_000;
-    expect(whoDid(container('die', 'any'), 4_990)).toBeNull();
+    expect(attribute(container('die', 'any'), 4_990)).toBeNull();
   });
 });
 
 test('a request to a system is attributed to the drill that is active at that time', async () => {
-  const whoDid = ask();
-  expect(whoDid(null, 1_000)).toBeNull();
+  const attribute = newAttributor();
+  expect(attribute(null, 1_000)).toBeNull();
   await write({ drill: 'patroni-switchover', undo: [{ op: 'clean-ledger', name: 'l', system: 'patroni', run: 'r' }] });
-  expect(whoDid(null, 1_500)).toBe('drill patroni-switchover');
+  expect(attribute(null, 1_500)).toBe('drill patroni-switchover');
   await remove();
   now = 4_000;
-  expect(whoDid(null, 3_900)).toBe('drill patroni-switchover');
-  expect(whoDid(null, 20_000)).toBeNull();
+  expect(attribute(null, 3_900)).toBe('drill patroni-switchover');
+  expect(attribute(null, 20_000)).toBeNull();
 });
 
 test('an invalid or unreadable journal attributes nothing', async () => {
   const folder = join(stateDir(env, 'shop'), 'faults');
   mkdirSync(join(folder, 'odd.json'), { recursive: true });
-  expect(ask()(container('die'), 1_500)).toBeNull();
+  expect(newAttributor()(container('die'), 1_500)).toBeNull();
   rmSync(folder, { recursive: true });
-  expect(ask()(container('die'), 1_500)).toBeNull();
+  expect(newAttributor()(container('die'), 1_500)).toBeNull();
 });

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { compare } from '../../../source/drills/report/compare.ts';
+import { compareWithEarlierRuns } from '../../../source/drills/report/compare.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
-import { cascade, inconclusive, notRun, patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import { cascade, inconclusiveReport, notRunReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 /** Returns runs of one drill with these recovery times, oldest first. */
-const took = (...times: number[]): DrillReport[] =>
+const runsTaking = (...times: number[]): DrillReport[] =>
   times.map((ms) => ({
     ...patroniLeaderKill,
     systems: patroniLeaderKill.systems.map((result) => ({
@@ -13,7 +13,8 @@ const took = (...times: number[]): DrillReport[] =>
       outageMs: ms + 50,
     })),
   }));
-const writable = (...times: number[]) => compare(took(...times)).find(({ figure }) => figure === 'writableMs');
+const writable = (...times: number[]) =>
+  compareWithEarlierRuns(runsTaking(...times)).find(({ figure }) => figure === 'writableMs');
 
 test('a difference larger than the variation between runs is reported as faster or slower, with its size', () => {
   expect(writable(25_000, 25_400, 26_100, 25_300, 22_250)).toMatchObject({
@@ -35,25 +36,27 @@ test('with only one earlier run, only a large difference counts', () => {
 });
 
 test('a first run has nothing to compare with', () => {
-  expect(compare(took(20_000)).map(({ figure, words }) => [figure, words])).toEqual([
+  expect(compareWithEarlierRuns(runsTaking(20_000)).map(({ figure, words }) => [figure, words])).toEqual([
     ['writableMs', 'nothing to compare with'],
     ['outageMs', 'nothing to compare with'],
   ]);
 });
 
 test('earlier runs without a metric are skipped, and a metric missing from the newest run is not compared', () => {
-  const [old, now] = took(20_000, 26_000);
-  const between = { ...notRun, drill: patroniLeaderKill.drill };
-  expect(compare([old, between, now].filter((one) => one !== undefined))[0]).toMatchObject({
+  const [old, now] = runsTaking(20_000, 26_000);
+  const between = { ...notRunReport, drill: patroniLeaderKill.drill };
+  expect(compareWithEarlierRuns([old, between, now].filter((one) => one !== undefined))[0]).toMatchObject({
     beforeMs: 20_000,
     change: 'slower',
   });
-  expect(compare([patroniLeaderKill, inconclusive]).map(({ figure }) => figure)).toEqual(['writableMs']);
-  expect(compare([])).toEqual([]);
+  expect(compareWithEarlierRuns([patroniLeaderKill, inconclusiveReport]).map(({ figure }) => figure)).toEqual([
+    'writableMs',
+  ]);
+  expect(compareWithEarlierRuns([])).toEqual([]);
 });
 
 test('each system is compared separately', () => {
-  expect(new Set(compare([cascade, cascade]).map(({ system }) => system))).toEqual(
+  expect(new Set(compareWithEarlierRuns([cascade, cascade]).map(({ system }) => system))).toEqual(
     new Set(['patroni', 'redis', 'etcd']),
   );
 });

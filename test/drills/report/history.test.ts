@@ -2,10 +2,10 @@ import { mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
-import { keepReport, readHistory, readReportsSince } from '../../../source/drills/report/history.ts';
+import { readHistory, readReportsSince, saveDrillReport } from '../../../source/drills/report/history.ts';
 import { engineVariable, stackDir, stateDir, writePrivately } from '../../../source/engine/state-dir.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
-import { cascade, patroniLeaderKill, runs } from '../../helpers/drill-reports.ts';
+import { cascade, patroniLeaderKill, repeatedRunReports } from '../../helpers/drill-reports.ts';
 
 let env: NodeJS.ProcessEnv;
 beforeEach(async () => {
@@ -13,26 +13,26 @@ beforeEach(async () => {
   env = { XDG_STATE_HOME: home };
   onTestFinished(() => rm(home, { recursive: true }));
 });
-const keep = (report: DrillReport) => keepReport(env, 'paws', report);
+const keep = (report: DrillReport) => saveDrillReport(env, 'paws', report);
 const read = (drill = 'patroni-leader-kill') => readHistory(env, 'paws', drill);
 
 test('saved reports are read back oldest first, regardless of the order they were saved in', async () => {
-  for (const report of [...runs].reverse()) await keep(report);
+  for (const report of [...repeatedRunReports].reverse()) await keep(report);
   await keep(cascade);
-  expect(await read()).toEqual({ reports: runs, notes: [] });
+  expect(await read()).toEqual({ reports: repeatedRunReports, notes: [] });
   expect((await read('cascade')).reports).toEqual([cascade]);
 });
 
 test('same-named stacks on two engines have separate histories, which both include the reports of version 0.1.0', async () => {
-  const [legacy, onA, onB] = runs as [DrillReport, DrillReport, DrillReport];
+  const [legacy, onA, onB] = repeatedRunReports as [DrillReport, DrillReport, DrillReport];
   const name = `${legacy.startedAt.replaceAll(':', '-')}.json`;
   await writePrivately(join(stateDir(env, 'paws'), 'drills', legacy.drill, name), JSON.stringify(legacy));
   const [a, b] = [
     { ...env, [engineVariable]: 'ssh://a' },
     { ...env, [engineVariable]: 'ssh://b' },
   ];
-  await keepReport(a, 'paws', onA);
-  await keepReport(b, 'paws', onB);
+  await saveDrillReport(a, 'paws', onA);
+  await saveDrillReport(b, 'paws', onB);
   expect((await readHistory(a, 'paws', legacy.drill)).reports).toEqual([legacy, onA]);
   expect(await readReportsSince(b, 'paws', 0)).toEqual([legacy, onB]);
 });
@@ -92,8 +92,8 @@ test.each(['../../escape', '..', 'my chain / two'])(
 );
 
 test('the reports of all drills that ended since a given time are read oldest first', async () => {
-  for (const report of [...runs, cascade]) await keep(report);
-  const ends = [...runs, cascade].map(({ endedAt }) => endedAt).toSorted();
+  for (const report of [...repeatedRunReports, cascade]) await keep(report);
+  const ends = [...repeatedRunReports, cascade].map(({ endedAt }) => endedAt).toSorted();
   const since = Date.parse(ends[1] ?? '');
   const found = await readReportsSince(env, 'paws', since);
   expect(found.map(({ endedAt }) => endedAt)).toEqual(ends.slice(1));

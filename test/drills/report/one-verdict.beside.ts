@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, expect, test } from 'vitest';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { etcdService, lastingStack, patroniFile } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 import { eventually } from '../../helpers/stack.ts';
 
 const project = 'verdict';
@@ -25,7 +25,7 @@ const config = (name: string): string =>
     .replace('pg_hba: [', 'pg_hba: [ host replication all all md5,')
     .replace('restapi: {', 'restapi: { listen: "0.0.0.0:8008",')
     .replace('  parameters:', '  basebackup: { checkpoint: fast }\n  parameters:');
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `services:${etcdService}${members.map(service).join('')}\n`,
   ...Object.fromEntries(members.map((name) => [`${name}.yml`, config(name)])),
 });

@@ -2,18 +2,18 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type Outcome, tellResults } from '../../../source/commands/drill/drill-results.ts';
+import { type DrillRunResults, printDrillResults } from '../../../source/commands/drill/drill-results.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
 import { defaultFlags } from '../../../source/commands/flags.ts';
 import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
 import { withLimits } from '../../../source/drills/report/expectations.ts';
-import { keepReport } from '../../../source/drills/report/history.ts';
+import { saveDrillReport } from '../../../source/drills/report/history.ts';
 import { hostLoadOf, type LoadSample, measureHostLoad } from '../../../source/drills/report/host-load.ts';
-import { html } from '../../../source/drills/report/report-html.ts';
-import { junit } from '../../../source/drills/report/report-junit.ts';
-import { createCounters } from '../../../source/metrics/counters.ts';
+import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
+import { formatJunit } from '../../../source/drills/report/report-junit.ts';
+import { createMetricCounters } from '../../../source/metrics/counters.ts';
 import { verdictLines } from '../../../source/ui/drills/drill-result.ts';
-import { inconclusive, patroniLeaderKill } from '../../helpers/drill-reports.ts';
+import { inconclusiveReport, patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
 const options = { color: false, ascii: false, width: 200 };
 
@@ -21,17 +21,17 @@ describe('a drill file’s limit', () => {
   test('fails the JUnit test case of its own system', () => {
     const report = withLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
     expect(report).toMatchObject({ verdict: 'failed', systems: [{ failures: [expect.any(String)] }] });
-    expect(junit([report])).toMatch(/<testcase name="patroni".*\n *<failure/);
+    expect(formatJunit([report])).toMatch(/<testcase name="patroni".*\n *<failure/);
   });
 
   test('is counted as failed in the metrics', async () => {
     const env = { XDG_STATE_HOME: mkdtempSync(join(tmpdir(), 'paws-top-verdict-')) };
     onTestFinished(() => rmSync(env.XDG_STATE_HOME, { recursive: true }));
-    const counters = createCounters();
+    const counters = createMetricCounters();
     const watch = watchDrillReports(env, () => 'shop')(counters.drilled);
     const now = new Date().toISOString();
     const report = { ...patroniLeaderKill, startedAt: now, endedAt: now };
-    await keepReport(env, 'shop', withLimits(report, { patroni: { outageMs: 1 } }));
+    await saveDrillReport(env, 'shop', withLimits(report, { patroni: { outageMs: 1 } }));
     await watch.close();
     const samples = counters.families().find(({ name }) => name === 'drills')?.samples ?? [];
     expect(samples.filter(([, count]) => count !== 0)).toEqual([[{ result: 'failed' }, 1]]);
@@ -39,12 +39,12 @@ describe('a drill file’s limit', () => {
 
   test('does not fail an inconclusive drill for missing measurements', () => {
     const limits = { patroni: { lost: 0 }, redis: { lost: 0 }, etcd: { lost: 0 } };
-    expect(withLimits(inconclusive, limits).verdict).toBe('inconclusive');
+    expect(withLimits(inconclusiveReport, limits).verdict).toBe('inconclusive');
   });
 });
 
 describe('a drill file', () => {
-  async function outputsOf(more: Partial<Outcome>) {
+  async function outputsOf(more: Partial<DrillRunResults>) {
     const folder = mkdtempSync(join(tmpdir(), 'paws-top-verdict-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const files = { junit: join(folder, 'junit.xml'), html: join(folder, 'page.html') };
@@ -54,7 +54,10 @@ describe('a drill file', () => {
       const write = async (part: string) => {
         text += part;
       };
-      return { code: await tellResults(outcome, { ...defaultFlags, ...files, json }, { ...options, write }), text };
+      return {
+        code: await printDrillResults(outcome, { ...defaultFlags, ...files, json }, { ...options, write }),
+        text,
+      };
     };
     const { code, text } = await printed(false);
     return {
@@ -108,7 +111,7 @@ describe('host load', () => {
   test.each([true, false])('is noted in every report format only if it was an overload: %s', (overloaded) => {
     const report = { ...patroniLeaderKill, hostLoad: hostLoadOf(samples(overloaded ? 6 : 0), 30) };
     const screen = JSON.stringify(verdictLines(report, 200));
-    for (const text of [drillText(report, options), html([report]), junit([report]), screen])
+    for (const text of [drillText(report, options), renderHtmlReport([report]), formatJunit([report]), screen])
       expect(text.includes('was overloaded')).toBe(overloaded);
   });
 });

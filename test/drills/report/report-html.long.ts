@@ -3,17 +3,17 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { html } from '../../../source/drills/report/report-html.ts';
+import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { ensureChromium, openPage } from '../../helpers/chromium.ts';
 import {
   cascade,
   failed,
-  inconclusive,
-  notRun,
+  inconclusiveReport,
+  notRunReport,
   patroniLeaderKill,
   redisFailover,
-  runs,
+  repeatedRunReports,
 } from '../../helpers/drill-reports.ts';
 
 let browser: string;
@@ -25,7 +25,7 @@ async function open(reports: readonly DrillReport[]) {
   const folder = await mkdtemp(join(tmpdir(), 'paws-top-page-'));
   onTestFinished(() => rm(folder, { recursive: true }));
   const url = pathToFileURL(join(folder, 'report.html')).href;
-  await writeFile(join(folder, 'report.html'), html(reports));
+  await writeFile(join(folder, 'report.html'), renderHtmlReport(reports));
   return { url, page: await openPage(browser, url) };
 }
 const text = 'document.body.innerText';
@@ -34,10 +34,10 @@ const pages = {
   'a drill with losses': [redisFailover],
   'three systems': [cascade],
   'a failed drill': [failed],
-  'an inconclusive drill': [inconclusive],
-  'a drill not run': [notRun],
-  'repeated runs': runs,
-  'different drills': [cascade, notRun, failed],
+  'an inconclusive drill': [inconclusiveReport],
+  'a drill not run': [notRunReport],
+  'repeated runs': repeatedRunReports,
+  'different drills': [cascade, notRunReport, failed],
 };
 
 test.each(Object.entries(pages))(
@@ -45,14 +45,14 @@ test.each(Object.entries(pages))(
   async (_, reports) => {
     const { url, page } = await open(reports);
     for (const { why } of reports) expect(await page.evaluate<string>(text)).toContain(why);
-    expect(page.requests.filter((asked) => !asked.startsWith('data:'))).toEqual([url]);
+    expect(page.requests.filter((request) => !request.startsWith('data:'))).toEqual([url]);
     expect(page.complaints).toEqual([]);
   },
 );
 
 test('the page shows and charts the measurements next to the prediction', async () => {
   const { page } = await open([redisFailover]);
-  const said = await page.evaluate<string>(text);
+  const pageText = await page.evaluate<string>(text);
   for (const part of [
     '✓ Passed',
     '187',
@@ -62,7 +62,7 @@ test('the page shows and charts the measurements next to the prediction', async 
     'redisfailovermn7k2q-001076',
     '+promoted-slave',
   ])
-    expect(said).toContain(part);
+    expect(pageText).toContain(part);
   const boxes = await page.evaluate<Record<string, { left: number; right: number; height: number }>>(`(() => {
     const box = (name) => { const { left, right, height } = document.querySelector(name).getBoundingClientRect(); return { left, right, height }; };
     return { acked: box('path.acked'), failed: box('path.failed'), writable: box('.row.writable .dot'), band: box('.over .band'), zero: box('.zero'), redundant: box('.row.redundant .dot') };
@@ -78,7 +78,7 @@ test('the page shows and charts the measurements next to the prediction', async 
 });
 
 test.each([1280, 600, 360])('nothing is cut off at %i pixels', async (width) => {
-  const { page } = await open([cascade, redisFailover, ...runs]);
+  const { page } = await open([cascade, redisFailover, ...repeatedRunReports]);
   await page.resize(width, 900);
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(width);
   const outside = await page.evaluate<string[]>(
@@ -110,5 +110,5 @@ test('untrusted text is escaped, not rendered as markup', async () => {
   expect(await page.evaluate(`document.querySelectorAll('img, script').length`)).toBe(0);
   expect(await page.evaluate<string>(text)).toContain(hostile);
   expect(await page.evaluate('document.title')).toBe('redis-failover: passed');
-  expect(page.requests.filter((asked) => !asked.startsWith('data:'))).toEqual([url]);
+  expect(page.requests.filter((request) => !request.startsWith('data:'))).toEqual([url]);
 });

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
-import { junit } from '../../../source/drills/report/report-junit.ts';
+import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import * as reports from '../../helpers/drill-reports.ts';
 
@@ -12,15 +12,23 @@ const validate = async (xml: string) => {
   return { valid, errors: errors.map(({ message }) => message) };
 };
 const nothingWrong = { valid: true, errors: [] };
-const { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed, runs } = reports;
-const each = { patroniLeaderKill, redisFailover, inconclusive, notRun, cascade, failed };
+const { patroniLeaderKill, redisFailover, inconclusiveReport, notRunReport, cascade, failed, repeatedRunReports } =
+  reports;
+const each = {
+  patroniLeaderKill,
+  redisFailover,
+  inconclusive: inconclusiveReport,
+  notRun: notRunReport,
+  cascade,
+  failed,
+};
 
 test.each(Object.entries(each))('%s is valid against the JUnit schema', async (_, report) => {
-  expect(await validate(junit([report]))).toEqual(nothingWrong);
+  expect(await validate(formatJunit([report]))).toEqual(nothingWrong);
 });
 
 test('several reports in one file are valid, and the totals are correct', async () => {
-  const xml = junit([...Object.values(each), ...runs]);
+  const xml = formatJunit([...Object.values(each), ...repeatedRunReports]);
   expect(await validate(xml)).toEqual(nothingWrong);
   expect(xml).toMatch(/<testsuites name="paws-top drill" tests="23" failures="2" errors="1" time="[0-9]+\.[0-9]{3}">/);
   expect(xml.match(/<testcase /g)).toHaveLength(23);
@@ -28,12 +36,12 @@ test('several reports in one file are valid, and the totals are correct', async 
 });
 
 test('the validator rejects an invalid file', async () => {
-  const wrong = await validate(junit([patroniLeaderKill]).replace('tests="2"', 'tests="two"'));
+  const wrong = await validate(formatJunit([patroniLeaderKill]).replace('tests="2"', 'tests="two"'));
   expect(wrong).toEqual({ valid: false, errors: expect.arrayContaining([expect.stringContaining('tests')]) });
 });
 
 test('each system is a test case timed by its recovery, and healing is a test case too', () => {
-  const xml = junit([cascade]);
+  const xml = formatJunit([cascade]);
   for (const [name, time] of [
     ['patroni', '27.118'],
     ['redis', '3.318'],
@@ -45,7 +53,7 @@ test('each system is a test case timed by its recovery, and healing is a test ca
 });
 
 test('a failed drill is a failure with its reasons, even if only the healing failed', () => {
-  expect(junit([failed])).toContain(
+  expect(formatJunit([failed])).toContain(
     '<failure message="patroni writable 71.3 s after the fault, target 60 s; patroni: a new leader',
   );
   const unhealed: DrillReport = {
@@ -54,31 +62,31 @@ test('a failed drill is a failure with its reasons, even if only the healing fai
     verdict: 'failed',
     why: 'Not everything is healed.',
   };
-  expect(junit([unhealed])).toMatch(
+  expect(formatJunit([unhealed])).toMatch(
     /tests="2" failures="1" errors="0"[\s\S]*<testcase name="healed"[^>]*>\n +<failure /,
   );
 });
 
 test('an inconclusive drill is an error and a drill that was not run is skipped, so neither passes', () => {
-  expect(junit([inconclusive])).toMatch(
+  expect(formatJunit([inconclusiveReport])).toMatch(
     /failures="0" errors="1"[\s\S]*<testcase name="patroni"[^>]*>\n +<error message="patroni: nobody could read/,
   );
-  expect(junit([notRun])).toMatch(
+  expect(formatJunit([notRunReport])).toMatch(
     /skipped="1"[\s\S]*<testcase name="verdict"[^>]*>\n +<skipped message="etcd3 is missing/,
   );
   const odd: DrillReport = { ...patroniLeaderKill, verdict: 'failed', why: 'for a reason of its own' };
-  expect(junit([odd])).toMatch(/<testcase name="verdict"[^>]*>\n +<failure message="for a reason of its own"/);
+  expect(formatJunit([odd])).toMatch(/<testcase name="verdict"[^>]*>\n +<failure message="for a reason of its own"/);
 });
 
 test('runs of the same drill get distinct names', () => {
-  const xml = junit(runs);
+  const xml = formatJunit(repeatedRunReports);
   expect(xml).toContain('<testsuite name="patroni-leader-kill (run 1)"');
   expect(xml).toContain('<testcase name="patroni (run 5)"');
 });
 
 test('untrusted text is escaped, and characters that XML forbids are removed', async () => {
   const hostile = "</system-out>]]>&amp;\"<x a='1'>\u0000\u0007\u001b[31mred\u001b[0m\ud800\ufffe🐘";
-  const xml = junit([
+  const xml = formatJunit([
     {
       ...failed,
       target: hostile,

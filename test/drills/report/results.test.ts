@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { createRecorder } from '../../../source/drills/recorder.ts';
-import { notRun } from '../../../source/drills/report/results.ts';
+import { createDrillRecorder } from '../../../source/drills/recorder.ts';
+import { buildNotRunReport } from '../../../source/drills/report/results.ts';
 import { plan, target } from '../../screens/fake-drills.ts';
 
 test('a report lists each target once, even if it has several faults', () => {
@@ -9,8 +9,8 @@ test('a report lists each target once, even if it has several faults', () => {
     { fault: { kind: 'rate', kbit: 1_000 }, targets: [target('patroni3'), target('patroni1')] },
   ] as const;
   const slow = plan({ breaks });
-  const recorder = createRecorder(slow, () => undefined);
-  expect(notRun(slow, 'paws', recorder, [])).toMatchObject({
+  const recorder = createDrillRecorder(slow, () => undefined);
+  expect(buildNotRunReport(slow, 'paws', recorder, [])).toMatchObject({
     target: 'patroni3, patroni1',
     fault: 'loss of 5 %, rate of 1000 kbit/s',
   });

@@ -1,117 +1,123 @@
 import { expect, test } from 'vitest';
-import { laneOf, tally } from '../../../source/drills/report/tally.ts';
-import type { Attempt } from '../../../source/systems/kit/drills/types.ts';
+import { laneOf, tallyWrites } from '../../../source/drills/report/tally.ts';
+import type { WriteAttempt } from '../../../source/systems/kit/drills/types.ts';
 
-type Told = Partial<Attempt> & { readonly id: string };
+type AttemptFields = Partial<WriteAttempt> & { readonly id: string };
 
-const attempt = (told: Told): Attempt => ({
+const attempt = (tallied: AttemptFields): WriteAttempt => ({
   member: 'a',
-  sentAt: (told.endedAt ?? 2) - 2,
+  sentAt: (tallied.endedAt ?? 2) - 2,
   endedAt: null,
   outcome: 'acked',
   viaOld: false,
   why: null,
-  ...told,
+  ...tallied,
 });
 
 /** Returns one acknowledged attempt every 50 ms in [from, to). */
-const acks = (member: string, from: number, to: number, more: Partial<Attempt> = {}): Attempt[] =>
+const acks = (member: string, from: number, to: number, more: Partial<WriteAttempt> = {}): WriteAttempt[] =>
   Array.from({ length: Math.ceil((to - from) / 50) }, (_, index) => {
     const endedAt = from + 50 * index;
     return attempt({ id: `${member}${endedAt}`, member, endedAt, ...more });
   });
 
-const ids = (attempts: readonly Attempt[]) => new Set(attempts.map(({ id }) => id));
+const ids = (attempts: readonly WriteAttempt[]) => new Set(attempts.map(({ id }) => id));
 
 test('in a clean failover, the outage is the gap between the last and the next acknowledgement', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('a', 1000, 3000, { outcome: 'failed' }), ...acks('b', 3020, 4000)];
   const read = ids(attempts.filter(({ outcome }) => outcome === 'acked'));
-  const told = tally({ attempts, read, injectedAt: 980, from: 0, to: 4000 });
-  expect(told).toMatchObject({ outageMs: 3020 - 950, writableAt: 3020, twoPrimariesMs: 0, lost: [] });
-  expect(told.writes).toMatchObject({ attempted: 80, acked: 40, failed: 40, lost: 0, unexpected: 0, recovered: 0 });
+  const tallied = tallyWrites({ attempts, read, injectedAt: 980, from: 0, to: 4000 });
+  expect(tallied).toMatchObject({ outageMs: 3020 - 950, writableAt: 3020, twoPrimariesMs: 0, lost: [] });
+  expect(tallied.writes).toMatchObject({ attempted: 80, acked: 40, failed: 40, lost: 0, unexpected: 0, recovered: 0 });
 });
 
 test('intermittent writes count as recovered from the first acknowledgement, unless the last gap never ends', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('a', 1100, 3000), ...acks('a', 6000, 7000)];
-  const told = { attempts, read: ids(attempts), injectedAt: 1020, from: 0 };
-  expect(tally({ ...told, to: 7000, fitful: true })).toMatchObject({ outageMs: 6000 - 2950, writableAt: 1100 });
-  expect(tally({ ...told, to: 7000 })).toMatchObject({ outageMs: 6000 - 2950, writableAt: 6000 });
-  expect(tally({ ...told, to: 17_000, fitful: true })).toMatchObject({ outageMs: 17_000 - 6950, writableAt: null });
+  const tallied = { attempts, read: ids(attempts), injectedAt: 1020, from: 0 };
+  expect(tallyWrites({ ...tallied, to: 7000, fitful: true })).toMatchObject({
+    outageMs: 6000 - 2950,
+    writableAt: 1100,
+  });
+  expect(tallyWrites({ ...tallied, to: 7000 })).toMatchObject({ outageMs: 6000 - 2950, writableAt: 6000 });
+  expect(tallyWrites({ ...tallied, to: 17_000, fitful: true })).toMatchObject({
+    outageMs: 17_000 - 6950,
+    writableAt: null,
+  });
 });
 
 test('without a final read, data loss is unknown', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('b', 3000, 4000)];
-  const told = tally({ attempts, read: null, injectedAt: 980, from: 0, to: 4000 });
-  expect(told).toMatchObject({ outageMs: null, writableAt: 3000, lost: [] });
-  expect(told.writes).toMatchObject({ lost: null, unexpected: null, recovered: null, acked: 40 });
+  const tallied = tallyWrites({ attempts, read: null, injectedAt: 980, from: 0, to: 4000 });
+  expect(tallied).toMatchObject({ outageMs: null, writableAt: 3000, lost: [] });
+  expect(tallied.writes).toMatchObject({ lost: null, unexpected: null, recovered: null, acked: 40 });
 });
 
 test('acknowledged writes that did not survive count as data loss, not as availability', () => {
   const kept = [...acks('a', 0, 1000), ...acks('b', 5000, 6000)];
   const zombie = acks('a', 1000, 5000, { viaOld: true });
-  const told = tally({ attempts: [...kept, ...zombie], read: ids(kept), injectedAt: 990, from: 0, to: 6000 });
-  expect(told).toMatchObject({ outageMs: 5000 - 950, writableAt: 5000 });
-  expect(told.writes.lost).toBe(80);
-  expect(told.lost).toHaveLength(80);
-  expect(told.lost[0]).toEqual({ id: 'a1000', member: 'a', ackedAt: 1000 });
-  expect(told.writes.viaOldPrimary).toEqual({ attempted: 80, acked: 80, failed: 0, indeterminate: 0 });
+  const tallied = tallyWrites({ attempts: [...kept, ...zombie], read: ids(kept), injectedAt: 990, from: 0, to: 6000 });
+  expect(tallied).toMatchObject({ outageMs: 5000 - 950, writableAt: 5000 });
+  expect(tallied.writes.lost).toBe(80);
+  expect(tallied.lost).toHaveLength(80);
+  expect(tallied.lost[0]).toEqual({ id: 'a1000', member: 'a', ackedAt: 1000 });
+  expect(tallied.writes.viaOldPrimary).toEqual({ attempted: 80, acked: 80, failed: 0, indeterminate: 0 });
 });
 
 test('a split brain lasts from the new master’s first acknowledgement to the old master’s last', () => {
   const old = acks('a', 0, 5000);
   const fresh = acks('b', 2020, 8000);
-  const told = tally({ attempts: [...old, ...fresh], read: ids(fresh), injectedAt: 2000, from: 0, to: 8000 });
-  expect(told.twoPrimariesMs).toBe(4950 - 2020);
-  expect(told.writes.lost).toBe(old.length);
+  const tallied = tallyWrites({ attempts: [...old, ...fresh], read: ids(fresh), injectedAt: 2000, from: 0, to: 8000 });
+  expect(tallied.twoPrimariesMs).toBe(4950 - 2020);
+  expect(tallied.writes.lost).toBe(old.length);
 });
 
 test('a switchover and a switch back are not a split brain', () => {
   const attempts = [...acks('a', 0, 1000), ...acks('b', 2000, 3000), ...acks('a', 4000, 5000, {})];
-  expect(tally({ attempts, read: ids(attempts), injectedAt: 990, from: 0, to: 5000 }).twoPrimariesMs).toBe(0);
+  expect(tallyWrites({ attempts, read: ids(attempts), injectedAt: 990, from: 0, to: 5000 }).twoPrimariesMs).toBe(0);
 });
 
 test('there is no split brain if every member accepts writes', () => {
   const attempts = ['a', 'b', 'c'].flatMap((member) => acks(member, 0, 3000));
-  expect(tally({ attempts, read: ids(attempts), injectedAt: 1000, from: 0, to: 3000 }).twoPrimariesMs).toBe(0);
+  expect(tallyWrites({ attempts, read: ids(attempts), injectedAt: 1000, from: 0, to: 3000 }).twoPrimariesMs).toBe(0);
 });
 
 test('a late acknowledgement from the old primary, after the new one accepts writes, shows a split brain', () => {
   const zombie = attempt({ id: 'z', member: 'a', sentAt: 1000, endedAt: 4010, viaOld: true });
   const kept = [...acks('a', 0, 1000), ...acks('b', 3000, 5000)];
-  const told = tally({ attempts: [...kept, zombie], read: ids(kept), injectedAt: 990, from: 0, to: 5000 });
-  expect(told.twoPrimariesMs).toBe(1010);
-  expect(told.lost).toEqual([{ id: 'z', member: 'a', ackedAt: 4010 }]);
-  expect(told.writes.viaOldPrimary).toMatchObject({ attempted: 1, acked: 1 });
+  const tallied = tallyWrites({ attempts: [...kept, zombie], read: ids(kept), injectedAt: 990, from: 0, to: 5000 });
+  expect(tallied.twoPrimariesMs).toBe(1010);
+  expect(tallied.lost).toEqual([{ id: 'z', member: 'a', ackedAt: 4010 }]);
+  expect(tallied.writes.viaOldPrimary).toMatchObject({ attempted: 1, acked: 1 });
 });
 
 test('if writes never resume, the outage lasts until writing ends and there is no recovery time', () => {
   const attempts = acks('a', 0, 1000);
-  const told = tally({ attempts, read: ids(attempts), injectedAt: 990, from: 0, to: 9000 });
-  expect(told).toMatchObject({ outageMs: 8050, writableAt: null });
+  const tallied = tallyWrites({ attempts, read: ids(attempts), injectedAt: 990, from: 0, to: 9000 });
+  expect(tallied).toMatchObject({ outageMs: 8050, writableAt: null });
 });
 
 test('if no write survived, the outage is unknown', () => {
   const attempts = acks('a', 0, 1000);
-  const told = tally({ attempts, read: new Set(), injectedAt: 990, from: 0, to: 2000 });
-  expect(told).toMatchObject({ outageMs: null, writableAt: null });
-  expect(told.writes.lost).toBe(20);
+  const tallied = tallyWrites({ attempts, read: new Set(), injectedAt: 990, from: 0, to: 2000 });
+  expect(tallied).toMatchObject({ outageMs: null, writableAt: null });
+  expect(tallied.writes.lost).toBe(20);
 });
 
 test('if writes never stop, the recovery time is the next acknowledgement', () => {
   const attempts = acks('a', 0, 3000);
-  const told = tally({ attempts, read: ids(attempts), injectedAt: 1010, from: 0, to: 3000 });
-  expect(told).toMatchObject({ outageMs: 50, writableAt: 1050 });
+  const tallied = tallyWrites({ attempts, read: ids(attempts), injectedAt: 1010, from: 0, to: 3000 });
+  expect(tallied).toMatchObject({ outageMs: 50, writableAt: 1050 });
 });
 
 test('a gap before the injection does not count as an outage', () => {
   const attempts = [...acks('a', 0, 500), ...acks('a', 1500, 3000)];
-  expect(tally({ attempts, read: ids(attempts), injectedAt: 2000, from: 0, to: 3000 }).outageMs).toBe(50);
+  expect(tallyWrites({ attempts, read: ids(attempts), injectedAt: 2000, from: 0, to: 3000 }).outageMs).toBe(50);
 });
 
 test('an old primary that acknowledges once more after the injection does not end the outage', () => {
   const attempts = [...acks('a', 0, 1060), ...acks('b', 4000, 5000)];
-  const told = tally({ attempts, read: ids(attempts), injectedAt: 1010, from: 0, to: 5000 });
-  expect(told).toMatchObject({ outageMs: 4000 - 1050, writableAt: 4000 });
+  const tallied = tallyWrites({ attempts, read: ids(attempts), injectedAt: 1010, from: 0, to: 5000 });
+  expect(tallied).toMatchObject({ outageMs: 4000 - 1050, writableAt: 4000 });
 });
 
 test('surviving indeterminate writes count as recovered, and surviving failed or unknown ids as unexpected', () => {
@@ -123,7 +129,7 @@ test('surviving indeterminate writes count as recovered, and surviving failed or
     attempt({ id: 'refused', endedAt: 40, outcome: 'failed' }),
   ];
   const read = new Set(['kept', 'maybe', 'under way', 'refused', 'stranger']);
-  const { writes } = tally({ attempts, read, injectedAt: 5, from: 0, to: 50 });
+  const { writes } = tallyWrites({ attempts, read, injectedAt: 5, from: 0, to: 50 });
   expect(writes).toMatchObject({ attempted: 5, acked: 1, failed: 1, indeterminate: 3 });
   expect(writes).toMatchObject({ lost: 0, recovered: 2, unexpected: 2 });
 });
@@ -142,13 +148,13 @@ test('for random histories, every attempt has one outcome and every acknowledged
       return attempt({ id: `w${index}`, member: `m${random(3)}`, sentAt, endedAt, outcome, viaOld: random(4) === 0 });
     });
     const read = new Set(attempts.filter(() => random(2) === 0).map(({ id }) => id));
-    const told = tally({ attempts, read, injectedAt: random(5000), from: 0, to: 6000 });
-    const { attempted, acked, failed, indeterminate, lost } = told.writes;
+    const tallied = tallyWrites({ attempts, read, injectedAt: random(5000), from: 0, to: 6000 });
+    const { attempted, acked, failed, indeterminate, lost } = tallied.writes;
     expect(acked + failed + indeterminate).toBe(attempted);
     expect(lost).toBe(attempts.filter(({ id, outcome }) => outcome === 'acked' && !read.has(id)).length);
-    expect(told.lost.every(({ id }) => !read.has(id))).toBe(true);
-    expect(told.outageMs ?? 0).toBeGreaterThanOrEqual(0);
-    expect(told.twoPrimariesMs).toBeGreaterThanOrEqual(0);
+    expect(tallied.lost.every(({ id }) => !read.has(id))).toBe(true);
+    expect(tallied.outageMs ?? 0).toBeGreaterThanOrEqual(0);
+    expect(tallied.twoPrimariesMs).toBeGreaterThanOrEqual(0);
     const lane = laneOf(
       attempts.map((one) => ({ ...one, viaOld: false })),
       { from: 0, sliceMs: 250, injectedAt: 0 },

@@ -2,8 +2,13 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { type BaseTree, baseKind, beginTree, ensureBaseImage } from '../../../source/engine/compose/base-image.ts';
-import type { Run } from '../../../source/engine/run.ts';
+import {
+  baseKind,
+  ensureBaseImage,
+  type RootfsBuild,
+  startRootfsBuild,
+} from '../../../source/engine/compose/base-image.ts';
+import type { RunSubprocess } from '../../../source/engine/run.ts';
 import type { Machine } from '../../../source/engine/setup/setup-machine.ts';
 
 const machine: Machine = {
@@ -26,25 +31,25 @@ afterEach(() => rmSync(workFolder, { recursive: true }));
 type World = { images?: string[]; pull?: number; failing?: string };
 
 /** Fake programs that record their calls. The engine has `images`, and a pull exits with code `pull`. */
-function world({ images = [], pull = 1, failing }: World) {
+function fakePrograms({ images = [], pull = 1, failing }: World) {
   const ran: string[] = [];
   const exitCodeOf = (line: string) => {
     if (line.includes(' inspect ')) return images.some((name) => line.endsWith(` ${name}`)) ? 0 : 1;
     if (line.includes(' pull ')) return pull;
     return failing !== undefined && line.startsWith(failing) ? 1 : 0;
   };
-  const run: Run = async (argv) => {
+  const run: RunSubprocess = async (argv) => {
     const line = argv.join(' ');
     ran.push(line);
     if (argv[0] === 'rm') rmSync(argv.at(-1) ?? '', { recursive: true });
     const exitCode = exitCodeOf(line);
     return { exitCode, stdout: '', stderr: exitCode === 0 ? '' : 'it went wrong' };
   };
-  return { ran, run, cli: ((argv, options) => run(['docker', ...argv], options)) as Run };
+  return { ran, run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
 }
 
 function ensure(situation: World, change: { wanted?: string; machine?: Machine } = {}) {
-  const { ran, run, cli } = world(situation);
+  const { ran, run, cli } = fakePrograms(situation);
   const said: string[] = [];
   const options = {
     wanted: undefined,
@@ -88,10 +93,10 @@ test("if the pull fails, the image is built from this machine's mirror and given
 });
 
 /** Races a pull against a root filesystem build that was started before the engine was available. */
-async function besidePull(pull: 'hangs' | 'works', archive: Promise<string>) {
-  const { ran, run } = world({});
+async function raceWithPull(pull: 'hangs' | 'works', archive: Promise<string>) {
+  const { ran, run } = fakePrograms({});
   const ends: string[] = [];
-  const cli: Run = async (argv, options) => {
+  const cli: RunSubprocess = async (argv, options) => {
     ran.push(['docker', ...argv].join(' '));
     if (argv[0] === 'image') return { exitCode: 1, stdout: '', stderr: '' };
     if (argv[0] !== 'pull' || pull === 'works') return { exitCode: 0, stdout: '', stderr: '' };
@@ -102,33 +107,33 @@ async function besidePull(pull: 'hangs' | 'works', archive: Promise<string>) {
       });
     });
   };
-  const tree: BaseTree = { archive, end: async () => {} };
+  const tree: RootfsBuild = { archive, end: async () => {} };
   const name = await ensureBaseImage({ wanted: undefined, machine, workFolder, say: () => {}, run, cli, tree });
   return { name, ends, ran };
 }
 
 test('if the local build finishes before the pull, it is used and the pull is aborted', async () => {
-  const { name, ends, ran } = await besidePull('hangs', Promise.resolve('/made/tree.tar'));
+  const { name, ends, ran } = await raceWithPull('hangs', Promise.resolve('/made/tree.tar'));
   expect([name, ends]).toEqual(['paws-top/base:trixie', ['pull']]);
   expect(ran).toContain('docker import /made/tree.tar paws-top/base:trixie');
 });
 
 test('a successful pull is used if the local build is still running or has failed', async () => {
-  expect((await besidePull('works', new Promise(() => {}))).name).toBe('debian:trixie-slim');
-  expect((await besidePull('works', Promise.reject(new Error('no mirror')))).name).toBe('debian:trixie-slim');
+  expect((await raceWithPull('works', new Promise(() => {}))).name).toBe('debian:trixie-slim');
+  expect((await raceWithPull('works', Promise.reject(new Error('no mirror')))).name).toBe('debian:trixie-slim');
 });
 
 test('ending a build that is no longer needed aborts it and removes its files', async () => {
-  const { run: done } = world({});
+  const { run: done } = fakePrograms({});
   const began = Promise.withResolvers<void>();
-  const run: Run = (argv, options) => {
+  const run: RunSubprocess = (argv, options) => {
     if (argv[0] !== 'mmdebstrap') return done(argv, options);
     began.resolve();
     return new Promise((_, reject) => {
       options?.signal?.addEventListener('abort', () => reject(options.signal?.reason));
     });
   };
-  const tree = beginTree({ machine, workFolder, say: () => {}, run });
+  const tree = startRootfsBuild({ machine, workFolder, say: () => {}, run });
   await began.promise;
   expect(readdirSync(workFolder)).toHaveLength(1);
   await tree.end();
@@ -148,14 +153,14 @@ test.each([
   ['can be made', true, 20_000],
   ['cannot be made', false, 300_000],
 ])('if an image %s locally, the pull gets the matching timeout', async (_, root, expected) => {
-  const deadlines: unknown[] = [];
-  const cli: Run = async (argv, options) => {
-    if (argv[0] === 'pull') deadlines.push(options?.timeoutMs);
+  const timeouts: unknown[] = [];
+  const cli: RunSubprocess = async (argv, options) => {
+    if (argv[0] === 'pull') timeouts.push(options?.timeoutMs);
     return { exitCode: argv[0] === 'pull' ? 0 : 1, stdout: '', stderr: '' };
   };
   const options = { wanted: undefined, machine: { ...machine, root }, workFolder, say: () => {} };
-  await ensureBaseImage({ ...options, run: world({}).run, cli });
-  expect(deadlines).toEqual([expected]);
+  await ensureBaseImage({ ...options, run: fakePrograms({}).run, cli });
+  expect(timeouts).toEqual([expected]);
 });
 
 test.each([

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Compose } from '../../../source/engine/compose/compose.ts';
-import { touchesOthers, wouldRecreate } from '../../../source/engine/compose/compose-drift.ts';
+import { affectsOtherContainers, wouldRecreate } from '../../../source/engine/compose/compose-drift.ts';
 
 /** A fake Compose that prints dry-run lines in the format of Compose 2.26. */
-const saying =
+const composePrinting =
   (...lines: readonly string[]): Compose =>
   async () => ({
     exitCode: 0,
@@ -12,14 +12,16 @@ const saying =
   });
 
 test('finds the containers that would be recreated from a Compose dry run', async () => {
-  const compose = saying('paws-b-1  Running', 'paws-a-1  Recreate', 'paws-a-1  Recreated');
+  const compose = composePrinting('paws-b-1  Running', 'paws-a-1  Recreate', 'paws-a-1  Recreated');
   expect(await wouldRecreate(compose, ['a', 'b'])).toEqual(['paws-a-1']);
 });
 
 test('detects when recreating a container would also start its dependencies', async () => {
   const own = ['paws-a-1  Recreate', 'paws-a-1  Recreated', 'f373c54dff37_paws-a-1  Starting'];
-  expect(await touchesOthers(saying('paws-b-1  Running', ...own), [], 'paws-a-1')).toBe(false);
-  expect(await touchesOthers(saying('paws-b-1  Created', ...own, 'paws-b-1  Starting'), [], 'paws-a-1')).toBe(true);
+  expect(await affectsOtherContainers(composePrinting('paws-b-1  Running', ...own), [], 'paws-a-1')).toBe(false);
+  expect(
+    await affectsOtherContainers(composePrinting('paws-b-1  Created', ...own, 'paws-b-1  Starting'), [], 'paws-a-1'),
+  ).toBe(true);
 });
 
 test('throws if Compose does not support --dry-run', async () => {

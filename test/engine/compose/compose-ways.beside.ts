@@ -35,8 +35,8 @@ services:
 };
 
 const run = createRun(withSystemPath(process.env));
-const compose = async (...words: string[]): Promise<void> => {
-  const { exitCode, stderr } = await run(['docker', 'compose', ...words], { cwd: folder, timeoutMs: 60_000 });
+const compose = async (...args: string[]): Promise<void> => {
+  const { exitCode, stderr } = await run(['docker', 'compose', ...args], { cwd: folder, timeoutMs: 60_000 });
   if (exitCode !== 0) throw new Error(stderr);
 };
 

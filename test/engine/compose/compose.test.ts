@@ -3,15 +3,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import {
-  composeOf,
   composeStep,
+  createComposeRunner,
   findCompose,
   openComposeProject,
   requireSuccess,
 } from '../../../source/engine/compose/compose.ts';
 import { composeDir } from '../../../source/engine/compose/compose-dir.ts';
-import { filesBehind } from '../../../source/engine/compose/compose-files.ts';
-import type { Run, RunOptions } from '../../../source/engine/run.ts';
+import { composeFilesFromLabels } from '../../../source/engine/compose/compose-files.ts';
+import type { RunSubprocess, SubprocessOptions } from '../../../source/engine/run.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -85,9 +85,9 @@ test('a missing or invalid compose file is a usage error', async () => {
 });
 
 /** A fake program that records its calls. */
-function noting(): { run: Run; calls: { argv: readonly string[]; options: RunOptions }[] } {
-  const calls: { argv: readonly string[]; options: RunOptions }[] = [];
-  const run: Run = async (argv, options = {}) => {
+function recordingRun(): { run: RunSubprocess; calls: { argv: readonly string[]; options: SubprocessOptions }[] } {
+  const calls: { argv: readonly string[]; options: SubprocessOptions }[] = [];
+  const run: RunSubprocess = async (argv, options = {}) => {
     calls.push({ argv, options });
     return { exitCode: 0, stdout: '', stderr: '' };
   };
@@ -99,14 +99,17 @@ test('Compose is called with the project, file, variables, secrets and profiles'
   const settings = put('compose/.env', 'PORT=7\n');
   const secrets = put('state/paws-top/mine/secrets.env', 'PAWS_REDIS_PASSWORD=hush\n');
   const project = await open({ project: 'mine' });
-  const { run, calls } = noting();
+  const { run, calls } = recordingRun();
   const env = { XDG_STATE_HOME: join(folder, 'state') };
-  await composeOf(run, { command: ['docker', 'compose'], project, env, profiles: ['full'] })(['up', '--detach']);
-  const words = calls[0]?.argv.join(' ');
-  expect(words).toContain(
+  await createComposeRunner(run, { command: ['docker', 'compose'], project, env, profiles: ['full'] })([
+    'up',
+    '--detach',
+  ]);
+  const commandLine = calls[0]?.argv.join(' ');
+  expect(commandLine).toContain(
     `--project-name mine --file ${project.path} --env-file ${settings} --env-file ${secrets} --profile full up --detach`,
   );
-  expect(words).not.toContain('hush');
+  expect(commandLine).not.toContain('hush');
   expect(calls[0]?.options).toMatchObject({ cwd: project.folder, env: { PAWS_PROJECT: 'mine' } });
 });
 
@@ -121,39 +124,41 @@ test('container labels give the compose files, overrides, env files and project 
     [`${label}.working_dir`]: folder,
     [`${label}.environment_file`]: `${folder}/my.env`,
   };
-  const project = await open({ project: 'theirs', composeFile: filesBehind(labels) });
+  const project = await open({ project: 'theirs', composeFile: composeFilesFromLabels(labels) });
   expect(project.file.services[0]).toMatchObject({ image: 'postgres', ports: [{ hostPort: 7 }] });
-  const { run, calls } = noting();
-  await composeOf(run, { command: ['c'], project, env: {}, profiles: [] })(['up']);
+  const { run, calls } = recordingRun();
+  await createComposeRunner(run, { command: ['c'], project, env: {}, profiles: [] })(['up']);
   expect(calls[0]?.argv.slice(5).join(' ').replaceAll(folder, '')).toBe(
     '--project-directory  --project-name theirs --file /theirs/a.yaml --file /b.yaml --env-file /my.env up',
   );
   // Third-party stacks also use this label to declare a container's system.
-  expect(filesBehind({ ...labels, 'paws-top.system': 'redis' })).toMatchObject({ path: `${folder}/theirs/a.yaml` });
-  const ours = filesBehind({ ...labels, 'paws-top.system': 'redis', 'paws-top.context': 'abc' });
+  expect(composeFilesFromLabels({ ...labels, 'paws-top.system': 'redis' })).toMatchObject({
+    path: `${folder}/theirs/a.yaml`,
+  });
+  const ours = composeFilesFromLabels({ ...labels, 'paws-top.system': 'redis', 'paws-top.context': 'abc' });
   expect(ours).toMatchObject({ path: join(composeDir(), 'compose.yaml'), overrides: [join(folder, 'b.yaml')] });
-  expect(filesBehind({})).toBeNull();
+  expect(composeFilesFromLabels({})).toBeNull();
   // podman-compose writes relative paths; test with and without the working directory label.
   const relative = { [`${label}.config_files`]: 'a.yaml' };
-  expect(filesBehind({ ...relative, [`${label}.working_dir`]: folder })?.path).toBe(`${folder}/a.yaml`);
-  expect(filesBehind(relative)).toBeNull();
+  expect(composeFilesFromLabels({ ...relative, [`${label}.working_dir`]: folder })?.path).toBe(`${folder}/a.yaml`);
+  expect(composeFilesFromLabels(relative)).toBeNull();
 });
 
 test('a file with includes is resolved by Compose, and the error explains if Compose is missing', async () => {
   const path = put('theirs/compose.yaml', 'include: [more.yaml]\nservices: { db: { image: postgres } }');
   put('theirs/.env', 'COMPOSE_PROJECT_NAME=named\n');
   const read = { name: 'theirs', services: { db: { image: 'postgres' }, more: { command: ['echo', '$$HOME'] } } };
-  const asked: string[] = [];
-  const run: Run = async (argv) => {
-    asked.push(argv.join(' ').replaceAll(folder, ''));
+  const commands: string[] = [];
+  const run: RunSubprocess = async (argv) => {
+    commands.push(argv.join(' ').replaceAll(folder, ''));
     return { exitCode: 0, stdout: argv.includes('version') ? '2.26.1\n' : JSON.stringify(read), stderr: '' };
   };
   const project = await openComposeProject({ project: null, composeFile: path, env: {}, run });
   expect(project.name).toBe('named');
   expect(project.file.services).toMatchObject([{ image: 'postgres' }, { name: 'more', argv: ['echo', '$HOME'] }]);
   const files = '--project-directory /theirs --project-name named --file /theirs/compose.yaml --env-file /theirs/.env';
-  expect(asked.at(-1)).toBe(`docker compose ${files} --profile * config --format json`);
-  const none: Run = async () => ({ exitCode: 127, stdout: '', stderr: '' });
+  expect(commands.at(-1)).toBe(`docker compose ${files} --profile * config --format json`);
+  const none: RunSubprocess = async () => ({ exitCode: 127, stdout: '', stderr: '' });
   await expect(openComposeProject({ project: null, composeFile: path, env: {}, run: none })).rejects.toThrow(
     `only Compose can read ${path}, and there is no Compose v2 here`,
   );
@@ -161,12 +166,12 @@ test('a file with includes is resolved by Compose, and the error explains if Com
 
 test('without secrets, required variables get placeholders so that `down` works, but only for the shipped file', async () => {
   put('compose/compose.yaml', stack);
-  const { run, calls } = noting();
+  const { run, calls } = recordingRun();
   const env = { XDG_STATE_HOME: join(folder, 'state') };
-  await composeOf(run, { command: ['c'], project: await open({}), env, profiles: [] })(['down']);
+  await createComposeRunner(run, { command: ['c'], project: await open({}), env, profiles: [] })(['down']);
   expect(calls[0]?.options.env).toEqual({ PAWS_REDIS_PASSWORD: 'not-given', PAWS_PROJECT: 'paws' });
   const theirs = await open({ composeFile: put('theirs.yaml', stack) });
-  await composeOf(run, { command: ['c'], project: theirs, env, profiles: [] })(['down']);
+  await createComposeRunner(run, { command: ['c'], project: theirs, env, profiles: [] })(['down']);
   expect(calls[1]?.options.env).toEqual({});
 });
 
@@ -180,7 +185,7 @@ test.each([
   ],
   ['none, when there is only the old one', { 'docker-compose': '1.29.2' }, null],
 ])('Compose detection finds %s', async (_, present: Record<string, string>, expected) => {
-  const run: Run = async (argv) => {
+  const run: RunSubprocess = async (argv) => {
     const stdout = present[argv.slice(0, -2).join(' ')];
     return { exitCode: stdout === undefined ? 127 : 0, stdout: stdout ?? '', stderr: '' };
   };

@@ -2,9 +2,9 @@ import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { removeReplaced } from '../../../source/engine/compose/images.ts';
+import { pruneReplacedImages } from '../../../source/engine/compose/images.ts';
 import { contextHash, onlyStages, parseDockerfile, stagesFor } from '../../../source/engine/compose/images-context.ts';
-import { buildProgress, buildStep } from '../../../source/engine/compose/images-progress.ts';
+import { createBuildProgressParser, parseBuildStep } from '../../../source/engine/compose/images-progress.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -80,13 +80,13 @@ test('comments and files that are not copied do not affect the hash', async () =
 });
 
 test('build steps are parsed from both BuildKit and classic builder output', () => {
-  expect(buildStep('Step 3/7 : RUN apt-get update')).toBe('3/7 RUN apt-get update');
-  expect(buildStep('#12 [etcd-files 1/2] RUN apt-get update')).toBe('etcd-files 1/2 RUN apt-get update');
-  expect(buildStep(' ---> 303393312f1a')).toBeNull();
+  expect(parseBuildStep('Step 3/7 : RUN apt-get update')).toBe('3/7 RUN apt-get update');
+  expect(parseBuildStep('#12 [etcd-files 1/2] RUN apt-get update')).toBe('etcd-files 1/2 RUN apt-get update');
+  expect(parseBuildStep(' ---> 303393312f1a')).toBeNull();
 });
 
 test('parallel builds are summarized in one line, including the package being fetched', () => {
-  const read = buildProgress([
+  const read = createBuildProgressParser([
     { service: 'etcd1', name: 'paws-top/etcd:latest' },
     { service: 'patroni1', name: 'paws-top/patroni:latest' },
   ]);
@@ -111,7 +111,7 @@ test('parallel builds are summarized in one line, including the package being fe
 
 test('only paws-top images that a newer build replaced are pruned', async () => {
   const ran: string[] = [];
-  await removeReplaced(async (argv) => {
+  await pruneReplacedImages(async (argv) => {
     ran.push(argv.join(' '));
     return { exitCode: 1, stdout: '', stderr: 'a prune operation is already running' };
   });

@@ -3,14 +3,14 @@ import { expect, test } from 'vitest';
 import type { ComposeProject } from '../../../source/engine/compose/compose.ts';
 import { parseComposeFile, servicesOf } from '../../../source/engine/compose/compose-file.ts';
 import {
-  diskFindings,
-  memoryFindings,
-  type Preflight,
+  checkFreeDisk,
+  checkFreeMemory,
+  findSubnetConflicts,
+  type PreflightInput,
   preflight,
-  subnetFindings,
 } from '../../../source/engine/compose/preflight.ts';
 import { listenerOn, listeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
-import { overlaps, parseNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
+import { cidrsOverlap, parseNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
 import { containerWith } from '../containers.ts';
 
 function project(text: string): ComposeProject {
@@ -27,7 +27,7 @@ services:
 networks: { paws: { ipam: { config: [{ subnet: '\${PAWS_SUBNET_PREFIX:-172.28}.0.0/16' }] } } }
 `);
 
-function facts(change: Partial<Preflight> = {}): Preflight {
+function facts(change: Partial<PreflightInput> = {}): PreflightInput {
   const { file } = withMemory;
   const base = {
     project: withMemory,
@@ -48,7 +48,7 @@ async function listening(): Promise<{ port: number; close: () => Promise<void> }
   return { port: address.port, close: () => new Promise((resolve) => server.close(() => resolve())) };
 }
 
-function onPort(port: number): Partial<Preflight> {
+function onPort(port: number): Partial<PreflightInput> {
   const one = project(`services: { redis1: { ports: ['127.0.0.1:\${PAWS_REDIS1_PORT:-${port}}:6379'] } }`);
   return { project: one, services: one.file.services, profile: null };
 }
@@ -113,16 +113,16 @@ test('a listening socket and its process are found through /proc', async () => {
 });
 
 test('networks overlap when they share an address', () => {
-  expect(overlaps('172.28.0.0/16', '172.28.4.0/24')).toBe(true);
-  expect(overlaps('172.16.0.0/12', '172.28.0.0/16')).toBe(true);
-  expect(overlaps('172.28.0.0/16', '172.29.0.0/16')).toBe(false);
-  expect(overlaps('172.28.7.9/16', '172.28.0.0/16')).toBe(true);
-  expect(overlaps('fd00::/8', '172.28.0.0/16')).toBe(false);
+  expect(cidrsOverlap('172.28.0.0/16', '172.28.4.0/24')).toBe(true);
+  expect(cidrsOverlap('172.16.0.0/12', '172.28.0.0/16')).toBe(true);
+  expect(cidrsOverlap('172.28.0.0/16', '172.29.0.0/16')).toBe(false);
+  expect(cidrsOverlap('172.28.7.9/16', '172.28.0.0/16')).toBe(true);
+  expect(cidrsOverlap('fd00::/8', '172.28.0.0/16')).toBe(false);
 });
 
 test('a subnet conflict names the other network and suggests a free prefix', () => {
   const theirs = { name: 'theirs', project: 'theirs', subnets: ['172.28.0.0/20'], bridge: 'br-1' };
-  const [finding] = subnetFindings({ project: withMemory, networks: [theirs] }, [
+  const [finding] = findSubnetConflicts({ project: withMemory, networks: [theirs] }, [
     { cidr: '172.31.5.0/24', device: 'eth0' },
   ]);
   expect(finding?.message).toBe(
@@ -133,7 +133,7 @@ test('a subnet conflict names the other network and suggests a free prefix', () 
 test("a local route conflicts with the subnet, but the project's own network and bridge do not", () => {
   const own = { name: 'paws', project: 'paws', subnets: ['172.28.0.0/16'], bridge: 'br-1' };
   const clash = (device: string) =>
-    subnetFindings({ project: withMemory, networks: [own] }, [{ cidr: '172.28.0.0/16', device }]);
+    findSubnetConflicts({ project: withMemory, networks: [own] }, [{ cidr: '172.28.0.0/16', device }]);
   expect(clash('br-1')).toEqual([]);
   expect(clash('podman1')).toEqual([]);
   expect(clash('tun0')[0]?.message).toContain("this machine's route over tun0");
@@ -165,25 +165,25 @@ docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0
 });
 
 test('a memory shortage reports the amount needed and a profile that fits', () => {
-  const [finding] = memoryFindings(facts({ availableBytes: 200 * 1024 ** 2 }));
+  const [finding] = checkFreeMemory(facts({ availableBytes: 200 * 1024 ** 2 }));
   expect(finding?.message).toBe(
     'the profile "full" needs about 300 MB of memory and 200 MB can be had; minimal needs 100 MB: paws-top up minimal',
   );
-  expect(memoryFindings(facts({ availableBytes: 50 * 1024 ** 2 }))[0]?.message).toContain(
+  expect(checkFreeMemory(facts({ availableBytes: 50 * 1024 ** 2 }))[0]?.message).toContain(
     'free some memory (minimal needs 100 MB)',
   );
-  expect(memoryFindings(facts({ availableBytes: 300 * 1024 ** 2 }))).toEqual([]);
+  expect(checkFreeMemory(facts({ availableBytes: 300 * 1024 ** 2 }))).toEqual([]);
 });
 
 test('running services need no additional memory', () => {
   const running = containerWith({ container: { project: 'paws', service: 'more' } });
-  expect(memoryFindings(facts({ availableBytes: 100 * 1024 ** 2, containers: [running] }))).toEqual([]);
+  expect(checkFreeMemory(facts({ availableBytes: 100 * 1024 ** 2, containers: [running] }))).toEqual([]);
 });
 
 test('building needs more disk than starting', () => {
   const free = 1024 ** 3;
   const dataFolder = '/var/lib/docker';
-  expect(diskFindings(free, { willBuild: true, dataFolder })[0]?.message).toContain(`${dataFolder} has 1024 MB free`);
-  expect(diskFindings(free, { willBuild: false, dataFolder })).toEqual([]);
-  expect(diskFindings(null, { willBuild: true, dataFolder })).toEqual([]);
+  expect(checkFreeDisk(free, { willBuild: true, dataFolder })[0]?.message).toContain(`${dataFolder} has 1024 MB free`);
+  expect(checkFreeDisk(free, { willBuild: false, dataFolder })).toEqual([]);
+  expect(checkFreeDisk(null, { willBuild: true, dataFolder })).toEqual([]);
 });

@@ -6,16 +6,16 @@ import { expect, onTestFinished, test } from 'vitest';
 import { parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import { ensureSecrets, secretsFile } from '../../../source/engine/compose/secrets.ts';
 import { containerWith } from '../containers.ts';
-import { odd } from '../odd-passwords.ts';
+import { oddPasswords } from '../odd-passwords.ts';
 
 test('Compose reads passwords with special characters back unchanged', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'paws-top-secrets-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const env = { XDG_STATE_HOME: folder };
-  const containers = odd.map((password, at) =>
+  const containers = oddPasswords.map((password, at) =>
     containerWith({ container: { service: `s${at}`, project: 'odd' }, env: { KEY: password } }),
   );
-  const services = odd.map((_, at) => `  s${at}: { image: x, environment: { KEY: "\${P${at}:?up}" } }`);
+  const services = oddPasswords.map((_, at) => `  s${at}: { image: x, environment: { KEY: "\${P${at}:?up}" } }`);
   const text = `services:\n${services.join('\n')}\n`;
   const file = parseComposeFile(text, {});
   if (file === null) throw new Error('the test’s own compose file is none');
@@ -28,5 +28,5 @@ test('Compose reads passwords with special characters back unchanged', async () 
   const { stdout } = spawnSync('docker', ['compose', ...args], { encoding: 'utf8' });
   const read = JSON.parse(stdout).services as Record<string, { environment: { KEY: string } }>;
   // `config` prints a compose file, in which dollar signs are doubled.
-  expect(odd.map((_, at) => read[`s${at}`]?.environment.KEY.replaceAll('$$', '$'))).toEqual(odd);
+  expect(oddPasswords.map((_, at) => read[`s${at}`]?.environment.KEY.replaceAll('$$', '$'))).toEqual(oddPasswords);
 });

@@ -8,7 +8,7 @@ import { ensureSecrets, removeSecrets, secretsFile } from '../../../source/engin
 import { writePrivately } from '../../../source/engine/state-dir.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { containerWith } from '../containers.ts';
-import { odd } from '../odd-passwords.ts';
+import { oddPasswords } from '../odd-passwords.ts';
 
 const file = parseComposeFile(
   `
@@ -29,13 +29,13 @@ afterEach(() => rmSync(home, { recursive: true }));
 
 const env = () => ({ XDG_STATE_HOME: home });
 const path = () => secretsFile(env(), 'paws');
-const kept = () => parseEnv(readFileSync(path(), 'utf8'));
+const storedSecrets = () => parseEnv(readFileSync(path(), 'utf8'));
 
-const here = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };
-const far = { address: 'tcp://far:2375', local: false, machine: { name: 'far' } };
+const localEngine = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };
+const remoteEngine = { address: 'tcp://far:2375', local: false, machine: { name: 'far' } };
 
 type Situation = { containers?: ContainerDetails[]; volumes?: string[]; given?: Record<string, string> };
-function ensure({ containers = [], volumes = [], given = {} }: Situation = {}, engine = here) {
+function ensure({ containers = [], volumes = [], given = {} }: Situation = {}, engine = localEngine) {
   return ensureSecrets({
     file: file as NonNullable<typeof file>,
     project: 'paws',
@@ -52,9 +52,9 @@ const cache = containerWith({ container: { service: 'cache', project: 'paws' }, 
 
 test('the first run generates random secrets that only their owner can read', async () => {
   expect(await ensure()).toBe('made');
-  expect(Object.keys(kept()).sort()).toEqual(both);
-  expect(kept().PAWS_DB_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
-  expect(kept().PAWS_DB_PASSWORD).not.toBe(kept().PAWS_CACHE_PASSWORD);
+  expect(Object.keys(storedSecrets()).sort()).toEqual(both);
+  expect(storedSecrets().PAWS_DB_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
+  expect(storedSecrets().PAWS_DB_PASSWORD).not.toBe(storedSecrets().PAWS_CACHE_PASSWORD);
   expect(statSync(path()).mode & 0o777).toBe(0o600);
   expect(statSync(dirname(path())).mode & 0o777).toBe(0o700);
   expect(readdirSync(dirname(path()))).toEqual(['secrets.env']);
@@ -62,15 +62,15 @@ test('the first run generates random secrets that only their owner can read', as
 
 test('stored secrets are kept unchanged', async () => {
   await ensure();
-  const before = kept();
+  const before = storedSecrets();
   expect(await ensure({ volumes: ['paws_db'] })).toBe('kept');
-  expect(kept()).toEqual(before);
+  expect(storedSecrets()).toEqual(before);
 });
 
 test('a lost secrets file is recovered from the containers, preferring running ones', async () => {
   const containers = [db('exited', 'old'), db('running', 'new'), cache];
   expect(await ensure({ containers, volumes: ['paws_db'] })).toBe('recovered');
-  expect(kept()).toEqual({ PAWS_DB_PASSWORD: 'new', PAWS_CACHE_PASSWORD: 'cache-secret' });
+  expect(storedSecrets()).toEqual({ PAWS_DB_PASSWORD: 'new', PAWS_CACHE_PASSWORD: 'cache-secret' });
 });
 
 test('if the secrets are lost but volumes remain, it fails before writing anything', async () => {
@@ -80,45 +80,45 @@ test('if the secrets are lost but volumes remain, it fails before writing anythi
     message: expect.stringMatching(/paws_db, a, b and 1 more.*paws-top down --volumes/),
   });
   await expect(lost).rejects.not.toThrow('cache-secret');
-  expect(() => kept()).toThrow('ENOENT');
+  expect(() => storedSecrets()).toThrow('ENOENT');
 });
 
 test('a variable that a newer version requires is added to the stored secrets', async () => {
   await writePrivately(path(), 'PAWS_DB_PASSWORD=mine\n');
   expect(await ensure({ volumes: ['paws_db'] })).toBe('completed');
-  expect(kept().PAWS_DB_PASSWORD).toBe('mine');
-  expect(kept().PAWS_CACHE_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
+  expect(storedSecrets().PAWS_DB_PASSWORD).toBe('mine');
+  expect(storedSecrets().PAWS_CACHE_PASSWORD).toMatch(/^[0-9a-f]{32}$/);
 });
 
 test('a secret set by the user is not generated', async () => {
   await ensure({ given: { PAWS_DB_PASSWORD: 'theirs' } });
-  expect(Object.keys(kept())).toEqual(['PAWS_CACHE_PASSWORD']);
+  expect(Object.keys(storedSecrets())).toEqual(['PAWS_CACHE_PASSWORD']);
 });
 
 test('removing the secrets deletes the file and is idempotent', async () => {
   await ensure();
-  await removeSecrets(env(), 'paws', here);
-  await removeSecrets(env(), 'paws', here);
-  expect(() => kept()).toThrow('ENOENT');
+  await removeSecrets(env(), 'paws', localEngine);
+  await removeSecrets(env(), 'paws', localEngine);
+  expect(() => storedSecrets()).toThrow('ENOENT');
 });
 
 test.each([
-  [[here, far], here, far],
-  [[here, far], far, here],
-  [[here], far, here],
-  [[far], here, far],
+  [[localEngine, remoteEngine], localEngine, remoteEngine],
+  [[localEngine, remoteEngine], remoteEngine, localEngine],
+  [[localEngine], remoteEngine, localEngine],
+  [[remoteEngine], localEngine, remoteEngine],
 ])('secrets are kept until no engine has data created with them (%#)', async (users, first, last) => {
   for (const engine of users) await ensure({}, engine);
-  const before = kept();
+  const before = storedSecrets();
   await removeSecrets(env(), 'paws', first);
-  expect(kept()).toEqual(before);
+  expect(storedSecrets()).toEqual(before);
   await removeSecrets(env(), 'paws', last);
   expect(readdirSync(dirname(path()))).toEqual([]);
 });
 
-test.each(odd)('the password %j is read back unchanged', async (password) => {
+test.each(oddPasswords)('the password %j is read back unchanged', async (password) => {
   await ensure({ containers: [db('running', password), cache] });
-  expect(kept().PAWS_DB_PASSWORD).toBe(password);
+  expect(storedSecrets().PAWS_DB_PASSWORD).toBe(password);
 });
 
 test.each(["it's $5", 'ends with \\'])(

@@ -9,11 +9,11 @@ import { deploy } from './three-hosts.ts';
 type Name = 'a' | 'b' | 'c';
 let site: Site<Name>;
 const cwd = mkdtempSync('/tmp/paws-top-hosts-');
-const patient = { timeout: 400_000 };
+const longTimeout = { timeout: 400_000 };
 const run = (...args: readonly string[]) => site.desk.cli(args, { cwd, timeoutMs: 300_000 });
 const report = async (...args: readonly string[]) =>
   JSON.parse((await run('status', '--json', ...args)).stdout) as Report;
-const killOurs = (which = '') => site.desk.sh(`pkill -9 ${which} -f '^paws-top|dist/cli[.]js' || true`);
+const killPawsTop = (which = '') => site.desk.sh(`pkill -9 ${which} -f '^paws-top|dist/cli[.]js' || true`);
 
 beforeAll(async () => {
   site = await createSite('10.211.3', ['a', 'b', 'c']);
@@ -25,7 +25,7 @@ afterAll(async () => {
   rmSync(cwd, { recursive: true });
 });
 
-test('members on three hosts form one cluster per system and tolerate the loss of any host', patient, async () => {
+test('members on three hosts form one cluster per system and tolerate the loss of any host', longTimeout, async () => {
   const { verdict, clusters, hosts, etcd } = await report(
     '--wait',
     ...['a', 'b', 'c'].flatMap((name) => ['--host', `ssh://${name}-direct`]),
@@ -53,14 +53,14 @@ test('logs come from all hosts or from one, and Compose commands accept only one
 
 test(
   'the screen shows a host disconnecting and returning with its changes, and a shell opens on the right host',
-  patient,
+  longTimeout,
   async () => {
     const { b, c } = site.servers;
     const terminal = terminalOn(site.desk, [], { cwd });
     onTestFinished(async () => {
       b.wire.set('up');
       await b.run('docker', 'start', 'shop-sentinel-1');
-      await killOurs();
+      await killPawsTop();
       await terminal.close();
     });
     await terminal.waitFor(/● OK[^$]*may lose any one host[^$]*HOST/, 90_000);
@@ -85,7 +85,7 @@ test(
 
 test(
   'a host that is unresponsive from the start is reported, and the others are still monitored',
-  patient,
+  longTimeout,
   async () => {
     site.servers.c.wire.set('silent');
     onTestFinished(() => site.servers.c.wire.set('up'));
@@ -95,7 +95,7 @@ test(
   },
 );
 
-test("a drill that cuts off the host of Patroni's leader is measured and healed", patient, async () => {
+test("a drill that cuts off the host of Patroni's leader is measured and healed", longTimeout, async () => {
   const host = (await report('--wait')).patroni?.leader?.at(-1) as Name;
   const { code, stdout } = await run('drill', `host-cut:${host}`, '--yes-remote', '--json');
   const { systems, healed, why } = JSON.parse(stdout) as DrillReport;
@@ -113,12 +113,12 @@ test("a drill that cuts off the host of Patroni's leader is measured and healed"
   );
 });
 
-test("a host's firewall is restored even if paws-top is killed while the host is cut off", patient, async () => {
+test("a host's firewall is restored even if paws-top is killed while the host is cut off", longTimeout, async () => {
   const host = (await report('--wait')).patroni?.leader?.at(-1) as Name;
   const isCut = '{ iptables-nft-save; iptables-legacy-save; } | grep PAWS-TOP-HOST';
   const drill = run('drill', `host-cut:${host}`, '--yes-remote');
   await site.servers[host].until(isCut);
-  await killOurs('--oldest');
+  await killPawsTop('--oldest');
   expect((await drill).code).not.toBe(0);
   await site.servers[host].until(`! ${isCut}`, 60);
   expect((await report('--wait')).verdict.level).toBe('ok');

@@ -82,13 +82,13 @@ async function buildImages(): Promise<void> {
 async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: number }> {
   const sockets = new Set<Socket>();
   let state = 'up';
-  const obey = (socket: Socket) =>
+  const applyState = (socket: Socket) =>
     state === 'up' ? socket.resume() : state === 'silent' ? socket.pause() : socket.destroy();
   const wire: Wire = {
     roundTripMs: 0,
     set(next) {
       state = next;
-      for (const socket of sockets) obey(socket);
+      for (const socket of sockets) applyState(socket);
     },
   };
   function pass(from: Socket, to: Socket): void {
@@ -98,12 +98,12 @@ async function wireTo(address: string, at: string): Promise<{ wire: Wire; port: 
     from.on('data', (data) => later(() => to.write(data)));
     from.on('error', () => from.destroy());
     from.on('close', () => sockets.delete(from) && later(() => to.destroy()));
-    obey(from);
+    applyState(from);
   }
-  const server = createServer((near) => {
-    const far = connect(22, address);
-    pass(near, far);
-    pass(far, near);
+  const server = createServer((client) => {
+    const upstream = connect(22, address);
+    pass(client, upstream);
+    pass(upstream, client);
   });
   await once(server.listen(0, at).unref(), 'listening');
   return { wire, port: (server.address() as AddressInfo).port };

@@ -11,24 +11,24 @@ import { createSite, type Server, type Site, terminalOn } from './site.ts';
 
 let site: Site<'far'>;
 let desk: Machine;
-let far: Server;
+let remote: Server;
 const overSsh = ['--host', 'ssh://far'];
 const slow = { timeoutMs: 280_000 };
-const patient = { timeout: 300_000 };
+const longTimeout = { timeout: 300_000 };
 
 beforeAll(async () => {
   site = await createSite('10.211.2', ['far']);
-  [desk, far] = [site.desk, site.servers.far];
+  [desk, remote] = [site.desk, site.servers.far];
   const { code, stderr } = await desk.cli(['up', 'full', ...overSsh], slow);
   expect(code, stderr).toBe(0);
   // Set up a passphrase-protected key, and a host whose host key is not known yet.
   await desk.sh(`cd ~/.ssh; cp id_ed25519 locked; ssh-keygen -qp -N sesame -f locked
-    for name in locked new; do printf 'Host %s\\n User ann\\n HostName ${far.address}\\n IdentityFile ~/.ssh/locked\\n IdentitiesOnly yes\\n IdentityAgent none\\n' $name; done >>config
+    for name in locked new; do printf 'Host %s\\n User ann\\n HostName ${remote.address}\\n IdentityFile ~/.ssh/locked\\n IdentitiesOnly yes\\n IdentityAgent none\\n' $name; done >>config
     printf 'Host locked\\n HostKeyAlias far\\nHost behind\\n User ann\\n HostName 127.0.0.1\\n HostKeyAlias far\\n ProxyJump far\\n' >>config`);
 });
 afterAll(() => site?.end());
 
-async function well(args: readonly string[], options: CliOptions = {}): Promise<Report> {
+async function expectHealthy(args: readonly string[], options: CliOptions = {}): Promise<Report> {
   const { stdout } = await desk.cli(['status', '--wait', '--json', ...args], { ...slow, ...options });
   const report = JSON.parse(stdout) as Report;
   expect(report.verdict).toEqual({ level: 'ok', reasons: [] });
@@ -38,25 +38,25 @@ async function well(args: readonly string[], options: CliOptions = {}): Promise<
 function opened(args: readonly string[]): PtyTerminal {
   const terminal = terminalOn(desk, args);
   onTestFinished(async () => {
-    far.wire.set('up');
+    remote.wire.set('up');
     await desk.sh(`pkill -9 -f '^paws-top|dist/cli[.]js' || true`);
     await terminal.close();
   });
   return terminal;
 }
 
-const isWell = /● OK .*13 containers/;
+const healthyScreen = /● OK .*13 containers/;
 const sshFolders = async (): Promise<string> => desk.sh(`pgrep -ax ssh | grep -o '/[^ ]*paws-ssh-[^/]*' || true`);
 
 test(
   'members are reached through ssh forwards with --host, DOCKER_HOST, a context and a jump host',
-  patient,
+  longTimeout,
   async () => {
-    const { etcd } = await well(overSsh);
+    const { etcd } = await expectHealthy(overSsh);
     expect(etcd?.members.map(({ via }) => via)).toEqual(['ssh', 'ssh', 'ssh']);
-    await well([], { env: { DOCKER_HOST: 'ssh://ann@far-direct:22/var/run/docker.sock' } });
+    await expectHealthy([], { env: { DOCKER_HOST: 'ssh://ann@far-direct:22/var/run/docker.sock' } });
     await desk.run('docker', 'context', 'create', 'there', '--docker', 'host=ssh://behind');
-    await well([], { env: { DOCKER_CONTEXT: 'there' } });
+    await expectHealthy([], { env: { DOCKER_CONTEXT: 'there' } });
   },
 );
 
@@ -65,34 +65,34 @@ test.each([
   ['ssh://ann@locked:22', '"ssh -l ann -p 22 locked" is not let in; a key with a passphrase needs "ssh-add"'],
   ['ssh://far-direct:23', 'Connection refused'],
   ['ssh://far/run/nothing.sock', 'no engine runs'],
-])('without a terminal, %s fails with a clear message, from both --host and DOCKER_HOST', async (host, words) => {
+])('without a terminal, %s fails with a clear message, from both --host and DOCKER_HOST', async (host, message) => {
   for (const [args, env] of [
     [['--host', host], {}],
     [[], { DOCKER_HOST: host }],
   ] as const) {
     const { code, stdout } = await desk.cli(['status', '--json', ...args], { env });
-    expect([code, (JSON.parse(stdout) as Report).engine.error]).toEqual([3, expect.stringContaining(words)]);
+    expect([code, (JSON.parse(stdout) as Report).engine.error]).toEqual([3, expect.stringContaining(message)]);
   }
 });
 
 test(
   'host key and passphrase prompts come before the screen, and logs and the console reuse the login',
-  patient,
+  longTimeout,
   async () => {
     const terminal = opened(['--host', 'ssh://new']);
-    onTestFinished(async () => void (await desk.sh(`ssh-keygen -R ${far.address}`)));
+    onTestFinished(async () => void (await desk.sh(`ssh-keygen -R ${remote.address}`)));
     await terminal.waitFor(/logging in to ssh:\/\/new[^$]*continue connecting/, 30_000);
     terminal.press('yes\r');
     await terminal.waitFor(/Enter passphrase/, 30_000);
     terminal.press('sesame\r');
-    await terminal.waitFor(isWell, 60_000);
+    await terminal.waitFor(healthyScreen, 60_000);
     terminal.press('3');
     terminal.press('E');
     await terminal.waitFor(/postgres=#$/, 60_000);
     terminal.press('select 6 * 7007;\r');
     await terminal.waitFor(/42042[^$]*postgres=#$/, 30_000);
     terminal.press('\\q\r');
-    await terminal.waitFor(isWell, 60_000);
+    await terminal.waitFor(healthyScreen, 60_000);
     terminal.press('l');
     await terminal.waitFor(/no action\. I am/, 60_000);
     const folder = await sshFolders();
@@ -100,35 +100,35 @@ test(
 
     await desk.sh(`pkill -9 -f '^paws-top|dist/cli[.]js'`);
     await desk.until(`! pgrep -x ssh && [ ! -e ${folder} ]`, 20);
-    await far.until('! pgrep -u ann sshd', 20);
+    await remote.until('! pgrep -u ann sshd', 20);
   },
 );
 
 test.each(['silent', 'reset', 'killed'] as const)(
   'an ssh connection that is %s is reported as a lost engine, not as a stack that is down',
-  patient,
+  longTimeout,
   async (how) => {
     const terminal = opened(overSsh);
-    await terminal.waitFor(isWell, 60_000);
+    await terminal.waitFor(healthyScreen, 60_000);
     const folder = await sshFolders();
     const down = new Set<string>();
     terminal.onDrawn(() => {
       for (const line of terminal.screen().match(/.*(DOWN|→ down|no write is ack).*/g) ?? []) down.add(line);
     });
-    if (how === 'killed') await far.sh('pkill -9 -u ann sshd');
-    else far.wire.set(how);
+    if (how === 'killed') await remote.sh('pkill -9 -u ann sshd');
+    else remote.wire.set(how);
     await terminal.waitFor(how === 'killed' ? /engine lost/ : /engine lost \d+ s ago[^$]*as of ([5-9]|\d\d) s/, 60_000);
-    far.wire.set('up');
-    await terminal.waitFor(isWell, 90_000);
+    remote.wire.set('up');
+    await terminal.waitFor(healthyScreen, 90_000);
     expect([...down]).toEqual([]);
     if (how !== 'silent') await desk.until(`[ ! -e ${folder} ]`, 20);
   },
 );
 
 test('with 200 ms of latency, a healthy stack is reported as ok on the first check', async () => {
-  far.wire.roundTripMs = 200;
+  remote.wire.roundTripMs = 200;
   onTestFinished(() => {
-    far.wire.roundTripMs = 0;
+    remote.wire.roundTripMs = 0;
   });
   const { stdout } = await desk.cli(['status', '--json', ...overSsh]);
   expect((JSON.parse(stdout) as Report).verdict).toEqual({ level: 'ok', reasons: [] });
@@ -136,7 +136,7 @@ test('with 200 ms of latency, a healthy stack is reported as ok on the first che
 
 test(
   'a forwarded socket shows the remote members rather than local listeners, and drills require the host name',
-  patient,
+  longTimeout,
   async () => {
     await desk.dockerd(['paws-top/etcd:latest']);
     await desk.sh(`docker run -d --name unrelated --network host paws-top/etcd etcd --data-dir /tmp/etcd
@@ -147,7 +147,7 @@ test(
     // This must also work if both machines have the same host name.
     for (const name of ['desk', 'far']) {
       await desk.run('hostname', name);
-      const { etcd } = await well(forwarded);
+      const { etcd } = await expectHealthy(forwarded);
       expect(etcd?.members.map(({ via }) => via)).toEqual(['exec', 'exec', 'exec']);
       expect(etcd?.members.filter(({ leader }) => leader)).toHaveLength(1);
     }
@@ -158,17 +158,17 @@ test(
   },
 );
 
-test('up over TLS reuses the existing images', patient, async () => {
+test('up over TLS reuses the existing images', longTimeout, async () => {
   const { 'ca.pem': ca, 'node.pem': cert, 'node.key': key } = certificatesFor('far');
   const write = `mkdir -p /srv/tls; cd /srv/tls; echo '${ca}' >ca.pem; echo '${cert}' >cert.pem; echo '${key}' >key.pem`;
-  await far.sh(write);
-  await far.install('socat');
-  await far.start(
+  await remote.sh(write);
+  await remote.install('socat');
+  await remote.start(
     'socat',
     'OPENSSL-LISTEN:2376,fork,cert=/srv/tls/cert.pem,key=/srv/tls/key.pem,cafile=/srv/tls/ca.pem',
     'UNIX:/var/run/docker.sock',
   );
-  await desk.sh(`${write}; echo '${far.address} far' >>/etc/hosts`);
+  await desk.sh(`${write}; echo '${remote.address} far' >>/etc/hosts`);
   const { code, stderr } = await desk.cli(['up', 'full', '--host', 'https://far:2376'], {
     ...slow,
     env: { DOCKER_CERT_PATH: '/srv/tls' },
@@ -177,17 +177,17 @@ test('up over TLS reuses the existing images', patient, async () => {
   expect(stderr).not.toContain('building');
 });
 
-test('killing a leader and isolating a master over ssh are measured and healed', patient, async () => {
+test('killing a leader and isolating a master over ssh are measured and healed', longTimeout, async () => {
   await desk.sh(`echo 'steps: [{ break: isolate, target: redis.master }]' >/srv/isolate.yaml`);
   for (const what of [['patroni-leader-kill'], ['--file', '/srv/isolate.yaml']]) {
-    await well(overSsh);
+    await expectHealthy(overSsh);
     const { code, stdout } = await desk.cli(['drill', ...what, '--yes-remote', '--json', ...overSsh], slow);
-    const told = JSON.parse(stdout) as DrillReport & { runs?: readonly DrillReport[] };
+    const report = JSON.parse(stdout) as DrillReport & { runs?: readonly DrillReport[] };
     const {
       healed,
       why,
       systems: [result],
-    } = told.runs?.[0] ?? told;
+    } = report.runs?.[0] ?? report;
     expect([code, healed], why).toEqual([0, true]);
     expect(result?.leaderAfter).not.toBe(result?.leaderBefore);
     process.stdout.write(
@@ -200,14 +200,14 @@ async function pausing(host: string): Promise<PtyTerminal> {
   await desk.sh(`echo 'steps: [{ break: pause, target: redis.replica, hold: 100s }]' >/srv/pause.yaml`);
   return opened(['drill', '--file', '/srv/pause.yaml', '--yes-remote', '--host', host]);
 }
-const paused = (): Promise<string> => far.run('docker', 'ps', '--quiet', '--filter', 'status=paused');
+const paused = (): Promise<string> => remote.run('docker', 'ps', '--quiet', '--filter', 'status=paused');
 const untilPaused = (): Promise<string> => eventually(async () => (await paused()) || null, 90_000);
 
 test(
   'if paws-top is killed during a drill, the fault is undone over the existing passphrase-protected login',
-  patient,
+  longTimeout,
   async () => {
-    await well(overSsh);
+    await expectHealthy(overSsh);
     const terminal = await pausing('ssh://locked');
     await terminal.waitFor(/Enter passphrase/, 30_000);
     terminal.press('sesame\r');
@@ -218,8 +218,8 @@ test(
   },
 );
 
-test('Ctrl+C during a drill leaves ssh alive until the fault is undone', patient, async () => {
-  await well(overSsh);
+test('Ctrl+C during a drill leaves ssh alive until the fault is undone', longTimeout, async () => {
+  await expectHealthy(overSsh);
   const terminal = await pausing('ssh://far');
   await untilPaused();
   terminal.press('\x03');
@@ -229,13 +229,13 @@ test('Ctrl+C during a drill leaves ssh alive until the fault is undone', patient
 
 test(
   'down removes everything on the remote engine but keeps the passwords of a local stack with the same name',
-  patient,
+  longTimeout,
   async () => {
     const own = secretsFile(process.env, project);
     await desk.run('touch', own);
     const { code, stderr } = await desk.cli(['down', '--volumes', ...overSsh], slow);
     expect(code, stderr).toBe(0);
-    expect(await far.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
+    expect(await remote.sh('docker ps -aq; docker volume ls -q --filter label=com.docker.compose.project')).toBe('');
     expect(await desk.sh(`ls ${own.replace('.env', '*.env')}`)).toBe(own);
   },
 );

@@ -1,16 +1,16 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { labelsOf } from '../../../source/engine/compose/images.ts';
+import { imageLabelsOf } from '../../../source/engine/compose/images.ts';
 import { connectEngine } from '../../../source/engine/connect.ts';
 import { type RawInspect, toDetails } from '../../../source/engine/details.ts';
-import { toEvent } from '../../../source/engine/events.ts';
-import { httpEngine, standard } from '../http-engine.ts';
+import { parseEngineEvent } from '../../../source/engine/events.ts';
+import { httpEngine, standardEngineRoutes } from '../http-engine.ts';
 // Recorded from Podman without systemd. `restarted` is from 4.3, with one manual health check before its restart.
 import answers from './answers.json' with { type: 'json' };
 
 const { restarted, events } = answers;
-const read = (event: object) => toEvent(JSON.stringify(event), () => 'redis3');
+const read = (event: object) => parseEngineEvent(JSON.stringify(event), () => 'redis3');
 
 test('a container whose health checks never run has no health status instead of starting forever', () => {
   const now = vi.spyOn(Date, 'now');
@@ -27,24 +27,29 @@ test('a container whose health checks never run has no health status instead of 
 });
 
 test('a container is reconnected to its network with its previous address', async () => {
-  let asked: unknown;
+  let requestBody: unknown;
   const { address } = await httpEngine({
-    ...standard,
+    ...standardEngineRoutes,
     '/containers/a/json': restarted,
     '/networks/paws/connect': async (request: IncomingMessage, response: ServerResponse) => {
-      asked = await json(request);
+      requestBody = await json(request);
       response.end();
     },
   });
   const { control, close } = await connectEngine({ host: address, env: {} });
   onTestFinished(close);
-  for (const place of await control.networksOf('a')) await control.connect('a', place);
-  expect(asked).toMatchObject({ EndpointConfig: { IPAMConfig: { IPv4Address: '172.28.3.3' }, Aliases: ['redis3'] } });
+  for (const attachment of await control.networksOf('a')) await control.connect('a', attachment);
+  expect(requestBody).toMatchObject({
+    EndpointConfig: { IPAMConfig: { IPv4Address: '172.28.3.3' }, Aliases: ['redis3'] },
+  });
 });
 
 test('Podman 4.3 is detected as rootless although its security options omit it', async () => {
   const info = { Name: 'box', Rootless: true, SecurityOptions: ['name=seccomp,profile=default'] };
-  const engine = await connectEngine({ host: (await httpEngine({ ...standard, '/info': info })).address, env: {} });
+  const engine = await connectEngine({
+    host: (await httpEngine({ ...standardEngineRoutes, '/info': info })).address,
+    env: {},
+  });
   onTestFinished(engine.close);
   expect(engine.rootless).toBe(true);
 });
@@ -54,7 +59,9 @@ test.each(['localhost', 'docker.io'])(
   async (prefix) => {
     const name = 'paws-top/etcd:latest';
     const stdout = JSON.stringify([{ RepoTags: [`${prefix}/${name}`] }]);
-    expect([...(await labelsOf(async () => ({ exitCode: 0, stdout, stderr: '' }), [name])).keys()]).toEqual([name]);
+    expect([...(await imageLabelsOf(async () => ({ exitCode: 0, stdout, stderr: '' }), [name])).keys()]).toEqual([
+      name,
+    ]);
   },
 );
 

@@ -4,7 +4,7 @@ import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { createMachine, loadImages, type Machine, plainShell } from '../../helpers/machine.ts';
 import { docker, ensureImages, eventually } from '../../helpers/stack.ts';
 
-const patienceMs = 900_000;
+const timeoutMs = 900_000;
 const packages = ['podman', 'podman-compose', 'netavark', 'aardvark-dns', 'catatonit', 'uidmap', 'nftables', 'passt'];
 
 /** Installs Podman without systemd, and adds a non-root user `dev`. */
@@ -34,11 +34,11 @@ export function testPodman(version: string, suite: string): void {
   beforeAll(async () => {
     machine = await createMachine(`podman-${suite}`);
     await install(machine, suite);
-  }, patienceMs);
+  }, timeoutMs);
   afterAll(() => machine.end());
 
   // Root reuses the images built by `dev`, because root builds raise the open file limit, which some hosts forbid.
-  describe.each(['dev', 'root'])(`Podman ${version} as %s`, { timeout: patienceMs }, (user) => {
+  describe.each(['dev', 'root'])(`Podman ${version} as %s`, { timeout: timeoutMs }, (user) => {
     const sh = (script: string): Promise<string> => machine.run(...plainShell(script, user));
     const status = async (): Promise<Report> => JSON.parse(await sh('paws-top status --json --wait'));
     const addresses = (): Promise<string> =>

@@ -5,16 +5,16 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import { clientEnvironment } from '../../../source/engine/client.ts';
-import { createRun, type Run } from '../../../source/engine/run.ts';
+import { createRun, type RunSubprocess } from '../../../source/engine/run.ts';
 import { ensureEngine } from '../../../source/engine/setup/setup.ts';
-import { advice } from '../../../source/engine/setup/setup-advice.ts';
+import { installInstructions } from '../../../source/engine/setup/setup-advice.ts';
 import { debianMirror, trixieSource } from '../../../source/engine/setup/setup-apt.ts';
 import { startDaemon } from '../../../source/engine/setup/setup-daemon.ts';
 import { clearLeftovers } from '../../../source/engine/setup/setup-leftovers.ts';
 import { type Machine, readMachine, withSystemPath } from '../../../source/engine/setup/setup-machine.ts';
 import { planInstall } from '../../../source/engine/setup/setup-plan.ts';
 import type { Engine } from '../../../source/engine/types.ts';
-import { within } from '../../helpers/within.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 const sources = `Types: deb
 URIs: http://mirror.example/debian
@@ -43,11 +43,11 @@ const everything = { engine: true, compose: true };
 const onlyCompose = { engine: false, compose: true };
 
 /** The packages that a plan installs. */
-function packagesOf(machine: Machine, lack = everything): readonly string[] | undefined {
-  const actions = planInstall(machine, lack)?.flatMap((step) => step.actions) ?? [];
+function packagesOf(machine: Machine, missing = everything): readonly string[] | undefined {
+  const actions = planInstall(machine, missing)?.flatMap((step) => step.actions) ?? [];
   const install = actions.find((action) => 'run' in action && action.run[1] === 'install');
   return install !== undefined && 'run' in install
-    ? install.run.filter((word) => !word.startsWith('-')).slice(2)
+    ? install.run.filter((argument) => !argument.startsWith('-')).slice(2)
     : undefined;
 }
 
@@ -163,7 +163,7 @@ test.each([
   ['Windows', { ...bookworm, platform: 'win32' as const }, ['wsl --install']],
   ['an unknown Linux', { ...bookworm, os: os('nixos', '', ''), has: { ...bookworm.has, apt: false } }, ['--host']],
 ])('%s gets the exact commands to run', (_, machine, commands) => {
-  const text = advice(machine, everything);
+  const text = installInstructions(machine, everything);
   for (const command of commands) expect(text).toContain(command);
 });
 
@@ -258,21 +258,21 @@ test('if dockerd exits immediately, the error includes its last log lines', asyn
 
 test('waiting for a dockerd that never responds times out', async () => {
   put('proc/77/stat', '77 (dockerd) S 1 77 77 0 -1\n');
-  const said: string[] = [];
-  const options = { ...daemon('exit 0'), say: (line: string) => said.push(line), deadlineMs: 50 };
+  const printed: string[] = [];
+  const options = { ...daemon('exit 0'), say: (line: string) => printed.push(line), deadlineMs: 50 };
   await expect(startDaemon({ ...options, answers: async () => false })).rejects.toThrow(/has not answered/);
-  expect(said).toEqual(['a dockerd is starting already; waiting for it']);
+  expect(printed).toEqual(['a dockerd is starting already; waiting for it']);
 });
 
-const place = { address: 'unix:///x.sock', source: 'usual place', certificates: null };
-const engine = { clientEnvironment: () => clientEnvironment(place, null), close: () => {} } as Engine;
+const candidate = { address: 'unix:///x.sock', source: 'usual place', certificates: null };
+const engine = { clientEnvironment: () => clientEnvironment(candidate, null), close: () => {} } as Engine;
 const unanswered = async (): Promise<Engine> => {
   throw new StackError('no-engine', 'no container engine answers');
 };
 /** Fake programs that all succeed. Compose is available only after an installation. */
-function programs(): { run: Run; ran: string[] } {
+function programs(): { run: RunSubprocess; ran: string[] } {
   const ran: string[] = [];
-  const run: Run = async (argv) => {
+  const run: RunSubprocess = async (argv) => {
     ran.push(argv.join(' '));
     const installed = ran.some((line) => line.includes('install -q'));
     const isCompose = argv.includes('version');
@@ -285,11 +285,11 @@ const trixie: Machine = { ...bookworm, os: os('debian', '13', 'trixie') };
 test('on a machine without an engine, packages are installed, the daemon is started, and progress is printed', async () => {
   const { run, ran } = programs();
   let started = false;
-  const said: string[] = [];
+  const printed: string[] = [];
   const setup = await ensureEngine({
     host: null,
     env: { HOME: root },
-    say: (line) => said.push(line),
+    say: (line) => printed.push(line),
     install: true,
     machine: trixie,
     run,
@@ -302,7 +302,7 @@ test('on a machine without an engine, packages are installed, the daemon is star
   expect(ran).toContain(
     'apt-get install -q -y -oDPkg::Lock::Timeout=120 --no-install-recommends docker.io ca-certificates docker-cli docker-compose',
   );
-  expect(said[0]).toContain('installing docker.io');
+  expect(printed[0]).toContain('installing docker.io');
 });
 
 test.each([
@@ -311,11 +311,11 @@ test.each([
   ['apt-get install', /`apt-get install .*failed:\nlocked$/],
 ])('if `%s` fails, setup fails only if that was the installation itself', async (failing, expected) => {
   const { run, ran } = programs();
-  const said: string[] = [];
+  const printed: string[] = [];
   const setup = ensureEngine({
     host: null,
     env: { HOME: root },
-    say: (line) => said.push(line),
+    say: (line) => printed.push(line),
     install: true,
     machine: trixie,
     run: async (argv) => {
@@ -326,7 +326,7 @@ test.each([
   });
   if (expected instanceof RegExp) await expect(setup).rejects.toThrow(expected);
   else expect((await setup).engine).toBe(engine);
-  expect(said.filter((line) => line.includes('going on'))).toHaveLength(expected === 'going on' ? 1 : 0);
+  expect(printed.filter((line) => line.includes('going on'))).toHaveLength(expected === 'going on' ? 1 : 0);
 });
 
 test.each([
@@ -346,15 +346,15 @@ test.each([
 });
 
 test('subprocesses are pointed at the engine that was found', async () => {
-  const seen: unknown[] = [];
-  const run: Run = async (argv, options) => {
-    seen.push([argv[0], options?.env?.DOCKER_HOST]);
+  const calls: unknown[] = [];
+  const run: RunSubprocess = async (argv, options) => {
+    calls.push([argv[0], options?.env?.DOCKER_HOST]);
     return { exitCode: 0, stdout: '2.26.1', stderr: '' };
   };
   const options = { host: null, env: { HOME: root }, say: () => {}, install: false, machine: trixie, run };
   const setup = await ensureEngine({ ...options, connect: async () => engine });
   await setup.cli(['ps']);
-  expect(seen).toEqual([
+  expect(calls).toEqual([
     ['docker', 'unix:///x.sock'],
     ['docker', 'unix:///x.sock'],
   ]);
@@ -387,7 +387,7 @@ test('a grandchild process that keeps the output open does not block the call', 
   const onLine = () => controller.abort(new Error('interrupted'));
   const aborted = createRun(process.env)(stays, { signal: controller.signal, onLine });
   await expect(aborted).rejects.toThrow('interrupted');
-  within(performance.now() - began, 15_000);
+  expectWithinMs(performance.now() - began, 15_000);
 });
 
 test('aborting terminates the program and makes the call throw', async () => {

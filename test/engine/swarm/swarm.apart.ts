@@ -12,7 +12,7 @@ let b: Server;
 let desk: Machine;
 const both = '--host ssh://a-direct --host ssh://b-direct';
 const ok = { level: 'ok', reasons: [] };
-const soon = { timeout: 120_000, interval: 1_000 };
+const pollOptions = { timeout: 120_000, interval: 1_000 };
 
 const sh = (machine: Machine, script: string): Promise<string> => machine.run(...plainShell(script));
 const status = async (machine: Machine, flags = ''): Promise<Report> =>
@@ -47,8 +47,8 @@ afterAll(() => site.end());
 describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
   test('up --swarm copies a missing image to a node and finishes when the stack is healthy', async () => {
     await b.sh('docker image rm paws-top/redis');
-    const said = await sh(desk, `paws-top up --swarm ${both} 2>&1`);
-    expect(said).toMatch(/1 image to b.*nodes: a, b, a.*the stack is ok/s);
+    const output = await sh(desk, `paws-top up --swarm ${both} 2>&1`);
+    expect(output).toMatch(/1 image to b.*nodes: a, b, a.*the stack is ok/s);
   });
 
   test('the manager alone shows the members of both nodes', async () => {
@@ -106,7 +106,7 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
 
   test('a node whose network link is down is named as the reason', async () => {
     await b.sh('ip link set eth0 down');
-    await expect.poll(() => reasons(a), soon).toContainEqual(expect.stringMatching(/^node b is down/));
+    await expect.poll(() => reasons(a), pollOptions).toContainEqual(expect.stringMatching(/^node b is down/));
     await b.sh('ip link set eth0 up');
     await a.until('[ $(docker service ls | grep -c " 1/1 ") = 13 ]');
     expect((await status(a, '--wait')).verdict).toEqual(ok);
@@ -117,7 +117,7 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
     await screen.waitFor(/HOST.*sentinel2 +running +b /s, 60_000);
     await a.sh('docker node update --availability drain b');
     await expect
-      .poll(() => reasons(a), soon)
+      .poll(() => reasons(a), pollOptions)
       .toContainEqual(expect.stringMatching(/^node b is drained.*etcd2, patroni2/));
     await screen.waitFor(/etcd2 +exited.*sentinel2 +exited/s, 60_000);
     await a.sh('docker node update --availability active b');
@@ -138,12 +138,12 @@ test('replicas with a secret and a config are reachable on both nodes and keep t
       --config cache.conf --container-label com.docker.stack.namespace=shop --no-resolve-image \\
       "$(docker image inspect --format '{{.Id}}' paws-top/redis)" \\
       sh -c 'exec redis-server /cache.conf --requirepass "$(cat /run/secrets/word)"'`);
-  const seen = async () => {
+  const readState = async () => {
     const { verdict, containers } = await status(a, '--project shop');
     return { verdict, names: containers.map(({ name }) => name), hosts: containers.map(({ host }) => host).sort() };
   };
   const names = ['cache.1', 'cache.2'];
-  await expect.poll(seen, soon).toEqual({ verdict: ok, names, hosts: ['a', 'b'] });
+  await expect.poll(readState, pollOptions).toEqual({ verdict: ok, names, hosts: ['a', 'b'] });
   await a.sh('docker node update --availability drain b');
-  await expect.poll(seen, soon).toEqual({ verdict: ok, names, hosts: ['a', 'a'] });
+  await expect.poll(readState, pollOptions).toEqual({ verdict: ok, names, hosts: ['a', 'a'] });
 }, 300_000);

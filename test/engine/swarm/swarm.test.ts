@@ -1,15 +1,15 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../../source/engine/connect.ts';
-import { changes } from '../../../source/engine/swarm/events.ts';
-import type { Node, Task } from '../../../source/engine/swarm/manager.ts';
+import { slotChangeEvents } from '../../../source/engine/swarm/events.ts';
+import type { SwarmNode, Task } from '../../../source/engine/swarm/manager.ts';
 import { slotsOf } from '../../../source/engine/swarm/slots.ts';
-import { httpEngine, standard } from '../http-engine.ts';
+import { httpEngine, standardEngineRoutes } from '../http-engine.ts';
 // Recorded from Docker 20.10 and shortened: a killed task and its replacement.
 import answers from './answers.json' with { type: 'json' };
 
 const [killed, successor] = answers.tasks as unknown as [Task, Task];
-const [node] = answers.nodes as unknown as [Node];
+const [node] = answers.nodes as unknown as [SwarmNode];
 const name = 'paws_redis1.1';
 const idOf = (task: Task): string => task.Status.ContainerStatus?.ContainerID ?? '';
 const as = (task: Task, status: Partial<Task['Status']>): Task => ({ ...task, Status: { ...task.Status, ...status } });
@@ -26,7 +26,7 @@ async function connected(tasks: readonly Task[], own: readonly Task[] = []) {
     },
   }));
   const routes: Record<string, unknown> = {
-    ...standard,
+    ...standardEngineRoutes,
     '/info': { Name: 'm', Swarm: { NodeID: own.length > 0 ? node.ID : 'another', ControlAvailable: true } },
     '/tasks': tasks,
     '/services': answers.services,
@@ -52,9 +52,9 @@ test('a slot shows its newest task, regardless of the order of the list', () => 
 test("a task's exit is reported, and then nothing until its replacement starts", () => {
   const [alive, dead] = [slots([as(killed, { State: 'running' })]), slots([killed])];
   const waiting = slots([killed, as(successor, { State: 'ready' })]);
-  expect(changes(alive, dead, 0)).toMatchObject([{ name, action: 'die', attributes: { exitCode: '137' } }]);
-  expect(changes(dead, waiting, 0)).toEqual([]);
-  expect(changes(waiting, slots([killed, successor]), 0)).toMatchObject([
+  expect(slotChangeEvents(alive, dead, 0)).toMatchObject([{ name, action: 'die', attributes: { exitCode: '137' } }]);
+  expect(slotChangeEvents(dead, waiting, 0)).toEqual([]);
+  expect(slotChangeEvents(waiting, slots([killed, successor]), 0)).toMatchObject([
     { containerId: idOf(successor), action: 'start' },
     { containerId: idOf(killed), action: 'destroy' },
   ]);
@@ -85,16 +85,16 @@ test("a task's container is never restarted, and a replaced one is reported as g
 });
 
 test('an action that cannot be performed or undone is refused with the reason', async () => {
-  const far = await connected([successor]);
-  await expect(far.engine.control.kill(name)).rejects.toThrow('--host ssh://a');
+  const remote = await connected([successor]);
+  await expect(remote.engine.control.kill(name)).rejects.toThrow('--host ssh://a');
   const once = await connected(
     [{ ...successor, Spec: { ...successor.Spec, RestartPolicy: { Condition: 'none' } } }],
     [successor],
   );
   await expect(once.engine.control.kill(name)).rejects.toThrow('Swarm would not replace');
   await expect(once.engine.control.disconnect(name, 'paws_default')).rejects.toThrow('use a partition');
-  const over = await connected([killed], [killed]);
-  await expect(over.engine.control.start(name)).rejects.toThrow('docker service update --force paws_redis1');
+  const abandoned = await connected([killed], [killed]);
+  await expect(abandoned.engine.control.start(name)).rejects.toThrow('docker service update --force paws_redis1');
 });
 
 test('if no manager responds, tasks keep their last known state and get a notice', async () => {

@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { createMatcher } from '../../../source/logs/finder/finder-matcher.ts';
+import { createRegexMatcher } from '../../../source/logs/finder/finder-matcher.ts';
 
 const bomb = `${'a'.repeat(40)}b`;
 
 test('the matcher returns a result for every text across consecutive batches', async () => {
-  const matcher = createMatcher('warn|\\d$');
+  const matcher = createRegexMatcher('warn|\\d$');
   try {
     const [first, none, second] = await Promise.all([
       matcher.test(['a WARNING', 'fine', '\x1b[33mwa\x1b[1mrn\x1b[0m', 'x 7']),
@@ -23,13 +23,13 @@ test('the matcher returns a result for every text across consecutive batches', a
 });
 
 test('an invalid regular expression is rejected with a one-line message', () => {
-  expect(() => createMatcher('(')).toThrowError(
+  expect(() => createRegexMatcher('(')).toThrowError(
     expect.objectContaining({ kind: 'usage', message: 'not a regular expression (unterminated group)' }),
   );
 });
 
 test('a line that times out fails only its own batch', async () => {
-  const matcher = createMatcher('(a+)+$');
+  const matcher = createRegexMatcher('(a+)+$');
   try {
     await expect(matcher.test(['x', bomb])).rejects.toMatchObject({
       kind: 'timeout',
@@ -42,7 +42,7 @@ test('a line that times out fails only its own batch', async () => {
 });
 
 test('long texts are sent in small batches', async () => {
-  const matcher = createMatcher('x');
+  const matcher = createRegexMatcher('x');
   try {
     const long = 'a'.repeat(600_000);
     const texts = [long, 'x', long, long, '', long, `${long}x`, ...Array<string>(60).fill(long)];
@@ -55,7 +55,7 @@ test('long texts are sent in small batches', async () => {
 });
 
 test('a closed matcher rejects pending and new requests', async () => {
-  const matcher = createMatcher('(a+)+$');
+  const matcher = createRegexMatcher('(a+)+$');
   const begun = expect(matcher.test([bomb])).rejects.toMatchObject({ kind: 'closed' });
   await new Promise(setImmediate);
   matcher.close();

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { parsePattern } from '../../../source/logs/finder/finder-pattern.ts';
+import { parseSearchPattern } from '../../../source/logs/finder/finder-pattern.ts';
 
 const flagsOf = (pattern: string) => {
-  const parsed = parsePattern(pattern);
+  const parsed = parseSearchPattern(pattern);
   return 'flags' in parsed ? parsed.flags : parsed.trouble;
 };
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createSlotQueue, type SlotQueue } from '../../../source/logs/finder/finder-queue.ts';
 
-const take = (queue: SlotQueue, most: number) => queue.take(new Int32Array(most), () => true);
+const take = (queue: SlotQueue, count: number) => queue.take(new Int32Array(count), () => true);
 const slots = (...numbers: number[]) => Int32Array.from(numbers);
 
 test('the newest slots are taken first, across several pushes', () => {

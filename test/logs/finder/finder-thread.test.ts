@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { createThread } from '../../../source/logs/finder/finder-thread.ts';
-import { within } from '../../helpers/within.ts';
+import { createSearchThread } from '../../../source/logs/finder/finder-thread.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 const expression = { source: 'x', flags: '' };
 
 test('a worker that runs out of memory is replaced without crashing the process', async () => {
-  const thread = createThread({ keepsAlive: true });
+  const thread = createSearchThread({ keepsAlive: true });
   try {
     const many = Array.from({ length: 60 }, (_, index) => `${index}${'a'.repeat(1_000_000)}`);
     const fresh: boolean[] = [];
@@ -24,25 +24,25 @@ test('a worker that runs out of memory is replaced without crashing the process'
 });
 
 test('a superseded job returns before it tests the next line', async () => {
-  const thread = createThread({ keepsAlive: true });
+  const thread = createSearchThread({ keepsAlive: true });
   try {
     const slow = `${'a'.repeat(18)}b`; // takes a few ms per line
     const texts = Array<string>(100_000).fill(slow);
     await thread.ask(expression, () => ({ kind: 'texts', texts: ['x'] }));
     const used = process.cpuUsage();
-    const asked = thread.ask({ source: '(a+)+$', flags: '' }, () => ({ kind: 'texts', texts }));
+    const pendingResult = thread.ask({ source: '(a+)+$', flags: '' }, () => ({ kind: 'texts', texts }));
     while (process.cpuUsage(used).user < 200_000) await new Promise((resolve) => setTimeout(resolve, 5));
     thread.supersede();
     const begun = performance.now();
-    expect(await asked).toMatchObject({ kind: 'verdicts' });
-    within(performance.now() - begun, 250);
+    expect(await pendingResult).toMatchObject({ kind: 'verdicts' });
+    expectWithinMs(performance.now() - begun, 250);
   } finally {
     thread.close();
   }
 });
 
 test('a hung line times out sooner once its job is superseded', async () => {
-  const threads = [createThread({ keepsAlive: true }), createThread({ keepsAlive: true })] as const;
+  const threads = [createSearchThread({ keepsAlive: true }), createSearchThread({ keepsAlive: true })] as const;
   try {
     await Promise.all(threads.map((one) => one.ask(expression, () => ({ kind: 'texts', texts: ['x'] }))));
     const hangs = () => ({ kind: 'texts' as const, texts: [`${'a'.repeat(40)}b`] });

@@ -1,10 +1,10 @@
 import { afterEach, expect, test } from 'vitest';
-import { createBuffer } from '../../../source/logs/buffer.ts';
-import { createFinder } from '../../../source/logs/finder/finder.ts';
-import type { Finder, LogBuffer, SharedLines } from '../../../source/logs/types.ts';
-import { within } from '../../helpers/within.ts';
+import { createLogBuffer } from '../../../source/logs/buffer.ts';
+import { createLogFinder } from '../../../source/logs/finder/finder.ts';
+import type { LogBuffer, LogFinder, SharedLines } from '../../../source/logs/types.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
-const open: Finder[] = [];
+const open: LogFinder[] = [];
 afterEach(() => {
   for (const finder of open.splice(0)) finder.close();
 });
@@ -19,39 +19,39 @@ function add(buffer: LogBuffer, ...texts: (string | Buffer)[]): Int32Array {
   return buffer.settle();
 }
 
-function finderOf(buffer: Parameters<typeof createFinder>[0]): Finder {
-  const finder = createFinder(buffer);
+function finderOf(buffer: Parameters<typeof createLogFinder>[0]): LogFinder {
+  const finder = createLogFinder(buffer);
   open.push(finder);
   return finder;
 }
 
-function bufferOf(lines: number, ...texts: (string | Buffer)[]): { buffer: LogBuffer; finder: Finder } {
-  const buffer = createBuffer({ lines, bytes: 1_000_000 });
+function bufferOf(lines: number, ...texts: (string | Buffer)[]): { buffer: LogBuffer; finder: LogFinder } {
+  const buffer = createLogBuffer({ lines, bytes: 1_000_000 });
   add(buffer, ...texts);
   return { buffer, finder: finderOf(buffer) };
 }
 
 /** Resolves once the condition is true. It is checked on every notification from the finder. */
-function until(finder: Finder, holds: () => boolean): Promise<void> {
+function until(finder: LogFinder, condition: () => boolean): Promise<void> {
   return new Promise((resolve) => {
-    const look = () => {
-      if (!holds()) return;
+    const check = () => {
+      if (!condition()) return;
       stop();
       resolve();
     };
-    const stop = finder.subscribe(look);
-    look();
+    const stop = finder.subscribe(check);
+    check();
   });
 }
 
-const done = (finder: Finder) =>
+const done = (finder: LogFinder) =>
   until(
     finder,
     () => finder.state === null || finder.state.trouble !== null || finder.state.tested === finder.state.total,
   );
 
 /** Returns the matching lines in buffer order. */
-function found(buffer: LogBuffer, finder: Finder): string[] {
+function found(buffer: LogBuffer, finder: LogFinder): string[] {
   const texts: string[] = [];
   for (let position = 0; position < buffer.size; position++) {
     const slot = buffer.slotAt(position);
@@ -124,14 +124,14 @@ test('caughtUp becomes true once the buffered lines are searched, and stays true
 
 test('a superseded search never reports results, and the last search completes', async () => {
   const { buffer, finder } = bufferOf(20_000, ...Array.from({ length: 20_000 }, (_, index) => `line ${index} of many`));
-  const seen = new Set<string>();
+  const reportedPatterns = new Set<string>();
   const stop = finder.subscribe(() => {
-    if (finder.state !== null && finder.state.tested > 0) seen.add(finder.state.pattern);
+    if (finder.state !== null && finder.state.tested > 0) reportedPatterns.add(finder.state.pattern);
   });
   for (const typed of ['l', 'li', 'lin', 'line 1', 'line 12', 'line 123\\b']) finder.search(typed);
   await done(finder);
   stop();
-  expect([...seen]).toEqual(['line 123\\b']);
+  expect([...reportedPatterns]).toEqual(['line 123\\b']);
   expect(found(buffer, finder)).toEqual(['line 123 of many']);
   finder.search('line 7');
   finder.search(null);
@@ -205,7 +205,7 @@ test('a catastrophically slow expression times out without blocking the event lo
   clearInterval(ticking);
   expect(finder.state).toMatchObject({ trouble: 'takes too long on a line', hits: 0, tested: 0 });
   expect(found(buffer, finder)).toEqual([]);
-  within(performance.now() - begun, 3_000);
+  expectWithinMs(performance.now() - begun, 3_000);
   expect(longest).toBeLessThan(500);
   // New lines are no longer tested, and the next search works normally.
   finder.test(add(buffer, 'aab'));
@@ -216,8 +216,8 @@ test('a catastrophically slow expression times out without blocking the event lo
 
 test('a hung search that is superseded ends without an error', async () => {
   const { finder } = bufferOf(10, `${'a'.repeat(40)}b`, 'x');
-  const troubles: unknown[] = [];
-  finder.subscribe(() => troubles.push(finder.state?.trouble));
+  const errors: unknown[] = [];
+  finder.subscribe(() => errors.push(finder.state?.trouble));
   finder.search('x');
   await done(finder);
   const used = process.cpuUsage();
@@ -227,7 +227,7 @@ test('a hung search that is superseded ends without an error', async () => {
   finder.search('(a+)+b$');
   await done(finder);
   expect(finder.state).toMatchObject({ hits: 1, tested: 2 });
-  expect(new Set(troubles)).toEqual(new Set([null]));
+  expect(new Set(errors)).toEqual(new Set([null]));
 });
 
 test('an expression too large to compile is reported as needing too much memory', async () => {
@@ -244,12 +244,12 @@ test('marks returns the match ranges in a displayed text once they are computed'
   const { finder } = bufferOf(10, 'abc');
   expect(finder.marks('abc')).toEqual([]);
   finder.search('b+|x*');
-  const told = new Promise<void>((resolve) => {
+  const notified = new Promise<void>((resolve) => {
     finder.subscribe(resolve);
   });
   expect(finder.marks('a bb 漢b')).toBeNull();
   expect(finder.marks('none')).toBeNull();
-  await told;
+  await notified;
   await until(finder, () => finder.marks('none') !== null);
   expect(finder.marks('a bb 漢b')).toEqual([
     [2, 4],

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { repeatsOf } from '../../../source/logs/follow/follow-repeats.ts';
+import { createDuplicateLineDetector } from '../../../source/logs/follow/follow-repeats.ts';
 
 /** Filters [timestamp in ms, text] pairs and returns the texts that are not duplicates. */
 function fresh(lines: readonly (readonly [number, string])[]): string[] {
-  const isRepeated = repeatsOf();
+  const isRepeated = createDuplicateLineDetector();
   return lines.filter(([ms, text]) => !isRepeated({ ms, ns: 5 }, Buffer.from(text))).map(([, text]) => text);
 }
 

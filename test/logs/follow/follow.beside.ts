@@ -1,28 +1,36 @@
 import { beforeAll, expect, test } from 'vitest';
-import { lineLimit } from '../../../source/logs/assemble.ts';
+import { maxLogLineBytes } from '../../../source/logs/assemble.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
-import { breakable, counting, follow, gaps, linesOf, program, project } from '../follow-containers.ts';
+import {
+  countingScript,
+  countLoggedLines,
+  findSequenceGaps,
+  follow,
+  project,
+  startBreakableEngineProxy,
+  startScriptContainer,
+} from '../follow-containers.ts';
 
 beforeAll(ensureImages);
 
-const soon = 10_000;
+const timeoutMs = 10_000;
 
 test('a container killed and restarted ten times yields one continuous log with correctly placed notes', async () => {
-  const container = await program('killed', counting(2_000, 600));
+  const container = await startScriptContainer('killed', countingScript(2_000, 600));
   const { heard, texts, notes } = follow('killed');
   const ran = (run: number) => texts().filter((text) => text.startsWith(`${run} `)).length;
   for (let run = 0; run < 10; run++) {
-    await eventually(() => expect(ran(run)).toBeGreaterThan(100), soon);
+    await eventually(() => expect(ran(run)).toBeGreaterThan(100), timeoutMs);
     await container.kill();
     await container.wait();
     await container.start();
   }
-  await eventually(() => expect(ran(10)).toBeGreaterThan(100), soon);
+  await eventually(() => expect(ran(10)).toBeGreaterThan(100), timeoutMs);
   await container.kill();
-  await eventually(() => expect(notes()).toHaveLength(21), soon);
-  const all = await linesOf(container);
-  await eventually(() => expect(texts()).toHaveLength(all), soon);
-  expect(gaps(texts())).toEqual([]);
+  await eventually(() => expect(notes()).toHaveLength(21), timeoutMs);
+  const all = await countLoggedLines(container);
+  await eventually(() => expect(texts()).toHaveLength(all), timeoutMs);
+  expect(findSequenceGaps(texts())).toEqual([]);
   // Sorted by timestamp, as in a buffer, each run lies between its start note and its exit note.
   const shown = heard
     .toSorted((a, b) => a.at - b.at)
@@ -33,19 +41,19 @@ test('a container killed and restarted ten times yields one continuous log with 
 });
 
 test('a container recreated under the same name remains the same source, with a note in between', async () => {
-  const say = (text: string) => `import time; print('${text}'); time.sleep(600)`;
-  const old = await program('again', say('old'));
+  const printScript = (text: string) => `import time; print('${text}'); time.sleep(600)`;
+  const old = await startScriptContainer('again', printScript('old'));
   const { following, heard, texts, state } = follow('again');
-  await eventually(() => expect(texts()).toEqual(['old']), soon);
+  await eventually(() => expect(texts()).toEqual(['old']), timeoutMs);
   const sources = () => following.sources.map(({ source }) => source).filter(({ service }) => service === 'again');
   const before = sources();
   await old.remove({ force: true, v: true });
-  await program('again', say('new'));
-  await eventually(() => expect(texts()).toEqual(['old', 'new']), soon);
+  await startScriptContainer('again', printScript('new'));
+  await eventually(() => expect(texts()).toEqual(['old', 'new']), timeoutMs);
   expect(heard.map(({ text }) => text)).toEqual(['old', 'killed', 'recreated', 'new']);
   expect(before).toMatchObject([{ container: `${project}-again-1` }]);
   expect(sources()).toEqual(before);
-  await eventually(() => expect(state()).toBe('following'), soon);
+  await eventually(() => expect(state()).toBe('following'), timeoutMs);
 });
 
 const long = `
@@ -55,7 +63,9 @@ for size in sizes: sys.stdout.write('ab' * (size // 2) + 'c' * (size % 2) + '\\n
 sys.stdout.write('no end')
 `;
 const sizes = [0, 1, 16_383, 16_384, 16_385, 32_768, 65_536, 100_000, 1_048_576];
-const kept = sizes.map((size) => `${'ab'.repeat(Math.floor(size / 2))}${'c'.repeat(size % 2)}`.slice(0, lineLimit));
+const kept = sizes.map((size) =>
+  `${'ab'.repeat(Math.floor(size / 2))}${'c'.repeat(size % 2)}`.slice(0, maxLogLineBytes),
+);
 
 test.each([
   { tty: false, name: 'long' },
@@ -63,60 +73,60 @@ test.each([
 ])(
   'lines of up to 1 MB are intact up to the limit, and an unterminated line is delivered: %o',
   async ({ tty, name }) => {
-    const container = await program(name, long, { tty });
+    const container = await startScriptContainer(name, long, { tty });
     const { heard, texts, state } = follow(name);
-    await eventually(() => expect(state()).toBe('waiting'), soon);
+    await eventually(() => expect(state()).toBe('waiting'), timeoutMs);
     expect(texts().map((text) => text.length)).toEqual([...kept.map((text) => text.length), 6]);
     expect(texts()).toEqual([...kept, 'no end']);
     const cuts = heard.filter(({ kind }) => kind === 'out').map(({ cut }) => cut);
-    expect(cuts).toEqual([...sizes.map((size) => Math.max(0, size - lineLimit)), 0]);
+    expect(cuts).toEqual([...sizes.map((size) => Math.max(0, size - maxLogLineBytes)), 0]);
     // First resume after the unterminated line, then read again from the beginning.
     await container.start();
-    await eventually(() => expect(texts()).toHaveLength(2 * (sizes.length + 1)), soon);
+    await eventually(() => expect(texts()).toHaveLength(2 * (sizes.length + 1)), timeoutMs);
     expect(texts()).toEqual([...kept, 'no end', ...kept, 'no end']);
-    const anew = follow(name);
-    await eventually(() => expect(anew.texts()).toHaveLength(2 * (sizes.length + 1)), soon);
-    expect(anew.texts()).toEqual(texts());
+    const secondFollower = follow(name);
+    await eventually(() => expect(secondFollower.texts()).toHaveLength(2 * (sizes.length + 1)), timeoutMs);
+    expect(secondFollower.texts()).toEqual(texts());
   },
 );
 
 test('no line is lost or duplicated between history and live output at 5 000 lines/s', async () => {
-  await program('handover', counting(5_000, 2));
+  await startScriptContainer('handover', countingScript(5_000, 2));
   const followers = [];
   for (let count = 0; count < 4; count++) {
     const follower = follow('handover');
     followers.push(follower);
-    await eventually(() => expect(follower.texts().length).toBeGreaterThan(0), soon);
+    await eventually(() => expect(follower.texts().length).toBeGreaterThan(0), timeoutMs);
   }
   for (const { texts } of followers) {
-    await eventually(() => expect(texts()).toHaveLength(10_000), soon);
-    expect(gaps(texts())).toEqual([]);
+    await eventually(() => expect(texts()).toHaveLength(10_000), timeoutMs);
+    expect(findSequenceGaps(texts())).toEqual([]);
   }
 });
 
 test('no line is lost when the engine connection drops or the service is temporarily deselected', async () => {
-  const way = await breakable();
-  await program('lost', counting(5_000, 3));
-  const { following, texts, state } = follow('lost', { host: way.host });
-  await eventually(() => expect(state()).toBe('following'), soon);
-  await way.cut();
-  await eventually(() => expect(following.trouble).toBeTypeOf('string'), soon);
+  const proxy = await startBreakableEngineProxy();
+  await startScriptContainer('lost', countingScript(5_000, 3));
+  const { following, texts, state } = follow('lost', { host: proxy.host });
+  await eventually(() => expect(state()).toBe('following'), timeoutMs);
+  await proxy.cut();
+  await eventually(() => expect(following.trouble).toBeTypeOf('string'), timeoutMs);
   expect(state()).toBe('lost');
-  await way.mend();
-  await eventually(() => expect(state()).toBe('following'), soon);
+  await proxy.mend();
+  await eventually(() => expect(state()).toBe('following'), timeoutMs);
   expect(following.trouble).toBe(null);
   for (const services of [[], ['lost'], [], null] as const) {
     const before = texts().length;
     following.choose(services);
     if (services?.length !== 0)
-      await eventually(() => expect(texts().length).toBeGreaterThan(Math.min(before, 14_999)), soon);
+      await eventually(() => expect(texts().length).toBeGreaterThan(Math.min(before, 14_999)), timeoutMs);
   }
-  await eventually(() => expect(texts()).toHaveLength(15_000), soon);
-  expect(gaps(texts())).toEqual([]);
+  await eventually(() => expect(texts()).toHaveLength(15_000), timeoutMs);
+  expect(findSequenceGaps(texts())).toEqual([]);
 });
 
 /** A script that prints numbered lines in batches, one per SIGUSR1. Docker's follower skips a file if it falls two behind. */
-const inParts = (lines: number) => `
+const batchedScript = (lines: number) => `
 import signal
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
 number = 0
@@ -128,12 +138,14 @@ while True:
 `;
 
 test('each line of a constantly rotated log is delivered once, although the engine repeats some', async () => {
-  const container = await program('rotated', inParts(4_000), { log: { 'max-size': '500k', 'max-file': '3' } });
+  const container = await startScriptContainer('rotated', batchedScript(4_000), {
+    log: { 'max-size': '500k', 'max-file': '3' },
+  });
   const { texts } = follow('rotated');
   for (let lines = 4_000; lines <= 32_000; lines += 4_000) {
-    await eventually(() => expect(new Set(texts()).size).toBe(lines), soon);
+    await eventually(() => expect(new Set(texts()).size).toBe(lines), timeoutMs);
     if (lines < 32_000) await container.kill({ signal: 'SIGUSR1' });
   }
   expect(texts()).toHaveLength(32_000);
-  expect(gaps(texts())).toEqual([]);
+  expect(findSequenceGaps(texts())).toEqual([]);
 });

@@ -3,20 +3,24 @@ import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Engine } from '../../../source/engine/types.ts';
-import { type First, followContainer } from '../../../source/logs/follow/follow.ts';
-import { readingTurns } from '../../../source/logs/follow/follow-turns.ts';
-import { logStore } from '../fake-log-store.ts';
+import { followContainer, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
+import { createReadThrottle } from '../../../source/logs/follow/follow-turns.ts';
+import { createFakeLogStore } from '../fake-log-store.ts';
 import { frame } from '../frame.ts';
 
-function followed(engine: Pick<Engine, 'logs'>, first: First = {}, heard: (count: number) => void = () => {}) {
+function followed(
+  engine: Pick<Engine, 'logs'>,
+  first: InitialLogRange = {},
+  onLine: (count: number) => void = () => {},
+) {
   const texts: string[] = [];
   const follower = followContainer({
     id: 'a',
     source: 0,
     first,
-    sink: ({ text }) => heard(texts.push(Buffer.from(text).toString())),
+    sink: ({ text }) => onLine(texts.push(Buffer.from(text).toString())),
     tracker: () => (_, at) => at,
-    turns: readingTurns(),
+    turns: createReadThrottle(),
     now: () => 0,
   });
   /** Follows the log until `leave` is called. `ended` resolves with how the read ended. */
@@ -59,7 +63,7 @@ const steps = fc.array(
 test('each line is delivered once and in sequence, however often the stream breaks, ends or is aborted', async () => {
   await fc.assert(
     fc.asyncProperty(steps, async (all) => {
-      const store = logStore();
+      const store = createFakeLogStore();
       const { texts, attach } = followed(store);
       const wrote: string[] = [];
       let now = 1_000_000;
@@ -94,7 +98,7 @@ test('each line is delivered once and in sequence, however often the stream brea
 });
 
 test('later reads resume shortly before the last line, however long the log is', async () => {
-  const store = logStore();
+  const store = createFakeLogStore();
   for (let line = 0; line < 100; line++) store.write('a', `${line}`, 1_000_000 + line * 400);
   const { texts, attach } = followed(store, { tail: 50 });
   await attach(false).ended;
@@ -108,7 +112,7 @@ test('later reads resume shortly before the last line, however long the log is',
 });
 
 test('new lines are not skipped in place of old lines that the engine has discarded', async () => {
-  const [before, after] = [logStore(), logStore()];
+  const [before, after] = [createFakeLogStore(), createFakeLogStore()];
   let store = before;
   const { texts, attach } = followed({ logs: (...range) => store.logs(...range) });
   for (let line = 0; line < 10; line++) before.write('a', `${line}`, 1_000_000 + line);
@@ -132,7 +136,7 @@ test('lines that the engine repeats within a stream after a log rotation are dro
 });
 
 test('resuming an aborted read of a tail returns no more lines than the requested tail', async () => {
-  const store = logStore();
+  const store = createFakeLogStore();
   for (let line = 0; line < 100; line++) store.write('a', `${line}`, 1_000_000 + line);
   const { texts, attach } = followed(store, { tail: 50 }, (count) => {
     if (count === 20) first.leave();
@@ -145,7 +149,7 @@ test('resuming an aborted read of a tail returns no more lines than the requeste
 });
 
 test('since and until are both inclusive', async () => {
-  const store = logStore();
+  const store = createFakeLogStore();
   for (let line = 0; line < 10; line++) store.write('a', `${line}`, 1_000_000 + line);
   const { texts, attach } = followed(store, { since: { ms: 1_000_002, ns: 0 }, until: { ms: 1_000_004, ns: 0 } });
   await attach(false).ended;
@@ -153,7 +157,7 @@ test('since and until are both inclusive', async () => {
 });
 
 test('a broken stream rejects with an error, but an aborted one does not', async () => {
-  const store = logStore();
+  const store = createFakeLogStore();
   const { attach } = followed(store);
   const [cut, left] = [attach(), attach()];
   await turn();
@@ -187,18 +191,18 @@ test('during a flood, the event loop runs after every 64 KB', async () => {
   stream.end();
   const { texts, attach } = followed({ logs: async () => ({ stream, framed: true, stampsParts: false }) });
   const { ended } = attach();
-  const seen: number[] = [];
+  const countsPerTurn: number[] = [];
   while (texts.length < 5000) {
     await turn();
-    seen.push(texts.length);
+    countsPerTurn.push(texts.length);
   }
   await ended;
-  const most = Math.max(...seen.map((count, at) => count - (seen[at - 1] ?? 0)));
-  expect(most * long(0).length).toBeLessThanOrEqual(64 * 1024 + 2 * long(0).length);
+  const maxLinesPerTurn = Math.max(...countsPerTurn.map((count, at) => count - (countsPerTurn[at - 1] ?? 0)));
+  expect(maxLinesPerTurn * long(0).length).toBeLessThanOrEqual(64 * 1024 + 2 * long(0).length);
 });
 
 test('several flooding streams take turns', async () => {
-  const turns = readingTurns(10_000);
+  const turns = createReadThrottle(10_000);
   const order: number[] = [];
   await Promise.all(
     [0, 1, 2].map((source) => {
@@ -218,7 +222,7 @@ test('several flooding streams take turns', async () => {
 });
 
 test('a paused follower delivers nothing, and delivers everything once resumed', async () => {
-  const store = logStore();
+  const store = createFakeLogStore();
   const { follower, texts, attach } = followed(store);
   const { leave, ended } = attach();
   store.write('a', 'one', 1_000_000);

@@ -1,10 +1,10 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
-import { createFollowing, type FollowingOptions } from '../../../source/logs/follow/following.ts';
+import { createStackLogFollower, type StackLogFollowerOptions } from '../../../source/logs/follow/following.ts';
 import { noControl } from '../../helpers/fake-control.ts';
 import { details, type FakeEngine, fakeEngine } from '../../helpers/fake-engine.ts';
-import { type LogStore, logStore } from '../fake-log-store.ts';
+import { createFakeLogStore, type FakeLogStore } from '../fake-log-store.ts';
 
 const began = 1_700_000_000_000;
 
@@ -16,8 +16,8 @@ function container(id: string, parts: Partial<ContainerDetails['container']> = {
 
 type Open = {
   readonly engine: FakeEngine;
-  readonly store: LogStore;
-  readonly following: ReturnType<typeof createFollowing>;
+  readonly store: FakeLogStore;
+  readonly following: ReturnType<typeof createStackLogFollower>;
   /** Returns the lines as `SERVICE TEXT`, with notes in brackets, stably sorted by timestamp. */
   shown(): string[];
   states(): Record<string, string>;
@@ -27,13 +27,13 @@ type Open = {
 
 function open(
   containers: readonly ContainerDetails[],
-  { chosen = null, ...options }: Partial<FollowingOptions> & { chosen?: readonly string[] | null } = {},
+  { chosen = null, ...options }: Partial<StackLogFollowerOptions> & { chosen?: readonly string[] | null } = {},
 ): Open {
-  const store = logStore();
+  const store = createFakeLogStore();
   const engine = fakeEngine(containers, noControl, store.logs);
-  const heard: { text: string; at: number }[] = [];
+  const received: { text: string; at: number }[] = [];
   const timers = new Set<unknown>();
-  const following = createFollowing({
+  const following = createStackLogFollower({
     connect: engine.connect,
     project: () => 'paws',
     bound: 100_000,
@@ -50,9 +50,12 @@ function open(
       };
     },
     sink({ source, kind, at, text }) {
-      const said = Buffer.from(text).toString();
+      const lineText = Buffer.from(text).toString();
       const { service } = following.sources.find((each) => each.source.index === source)?.source ?? { service: '?' };
-      heard.push({ text: kind === 'note' ? `[${service} ${said}]` : `${service} ${said}`, at: at.ms + at.ns / 1e6 });
+      received.push({
+        text: kind === 'note' ? `[${service} ${lineText}]` : `${service} ${lineText}`,
+        at: at.ms + at.ns / 1e6,
+      });
     },
     ...options,
   });
@@ -64,7 +67,7 @@ function open(
     store,
     following,
     timers,
-    shown: () => heard.toSorted((a, b) => a.at - b.at).map(({ text }) => text),
+    shown: () => received.toSorted((a, b) => a.at - b.at).map(({ text }) => text),
     states: () => Object.fromEntries(following.sources.map(({ source, state }) => [source.service, state])),
   };
 }
@@ -204,13 +207,13 @@ test('a deselected service stops, and later resumes where it was, with notes for
 test('a lost engine connection is reported, and missed lines and events are recovered after reconnecting', async () => {
   const { engine, store, following, shown, states } = open([container('a'), container('b')]);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
-  let told = 0;
-  following.subscribe(() => told++);
+  let notifications = 0;
+  following.subscribe(() => notifications++);
   engine.lose();
   store.cut();
   await expect.poll(() => following.trouble).toMatch(/socket closed|connection refused/);
   expect(states()).toEqual({ a: 'lost', b: 'lost' });
-  expect(told).toBeGreaterThan(0);
+  expect(notifications).toBeGreaterThan(0);
   store.write('a', 'missed', began + 1);
   engine.put(container('a', { startedAt: began + 5 }));
   store.write('a', 'again', began + 6);
@@ -231,13 +234,13 @@ test('an unreadable log is reported and retried without blocking other logs', as
   await expect.poll(() => states()).toEqual({ a: 'lost', b: 'following' });
   expect(following.trouble).toBe("the log of a can't be read: the engine refused (read logs)");
   // Retries do not change the state.
-  const seen = new Set<string | undefined>();
-  const forget = following.subscribe(() => seen.add(states().a));
+  const observedStates = new Set<string | undefined>();
+  const unsubscribe = following.subscribe(() => observedStates.add(states().a));
   const attempts = () => store.asked.filter(({ id }) => id === 'a').length;
   const before = attempts();
   await expect.poll(() => attempts()).toBeGreaterThan(before);
-  forget();
-  expect([...seen]).toEqual([]);
+  unsubscribe();
+  expect([...observedStates]).toEqual([]);
   store.refuse('a', null);
   await expect.poll(() => states()).toEqual({ a: 'following', b: 'following' });
   expect(following.trouble).toBe(null);
@@ -274,9 +277,9 @@ test('without follow, each source is read once and done resolves', async () => {
 });
 
 test('nothing connects before services are selected, and after stop no lines arrive and no timers remain', async () => {
-  const store = logStore();
+  const store = createFakeLogStore();
   const engine = fakeEngine([container('a')], noControl, store.logs);
-  const unused = createFollowing({
+  const unused = createStackLogFollower({
     connect: engine.connect,
     project: () => null,
     bound: 1,

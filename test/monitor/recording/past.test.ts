@@ -1,24 +1,24 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { createPast } from '../../../source/monitor/recording/past.ts';
+import { createSnapshotHistory } from '../../../source/monitor/recording/past.ts';
 import { report as assess } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { simulated } from '../../helpers/simulated.ts';
+import { simulatedSnapshot } from '../../helpers/simulated.ts';
 import { having, stopped } from '../../helpers/snapshots.ts';
 
 const [second, minute, hour] = [1_000, 60_000, 3_600_000];
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
-const some = Array.from({ length: 120 }, (_, index) => simulated(index));
+const some = Array.from({ length: 120 }, (_, index) => simulatedSnapshot(index));
 const reports = some.map(assess);
 const start = some[0]?.at ?? 0;
 /** Returns one of two minutes of prebuilt snapshots, with its time set to `ms` after the start. */
 const taken = (ms: number): Snapshot => ({ ...(some[Math.floor(ms / second) % 120] as Snapshot), at: start + ms });
 const reportOf = (ms: number) => reports[Math.floor(ms / second) % 120] as (typeof reports)[number];
-const downReport = assess(having(simulated(0), stopped('etcd1'), stopped('etcd2')));
+const downReport = assess(having(simulatedSnapshot(0), stopped('etcd1'), stopped('etcd2')));
 
 /** Fills a history with one snapshot every `everyMs`, yielding so that background compression can run. */
-async function kept(toMs: number, everyMs: number, past = createPast(), fromMs = 0) {
+async function fillHistory(toMs: number, everyMs: number, past = createSnapshotHistory(), fromMs = 0) {
   for (let ms = fromMs; ms <= toMs; ms += everyMs) {
     past.keep(taken(ms), reportOf(ms));
     if (ms % minute === 0) await turn();
@@ -27,18 +27,18 @@ async function kept(toMs: number, everyMs: number, past = createPast(), fromMs =
 }
 
 /** Returns when the snapshot shown at `ms` was taken, in ms from the start. */
-const shownAt = (past: ReturnType<typeof createPast>, ms: number): number | null => {
+const shownAt = (past: ReturnType<typeof createSnapshotHistory>, ms: number): number | null => {
   const shown = past.snapshotAt(start + ms);
   return shown === null ? null : shown.at - start;
 };
 
 test('an empty history has no range, snapshots or memory use', () => {
-  const past = createPast();
+  const past = createSnapshotHistory();
   expect([past.range, past.snapshotAt(start), past.beside(start, 1), past.bytes()]).toEqual([null, null, null, 0]);
 });
 
 test('every snapshot of the last ten minutes is restored exactly, for any time until the next one', async () => {
-  const past = await kept(11 * minute, second);
+  const past = await fillHistory(11 * minute, second);
   expect(past.range).toEqual({ from: start, to: start + 11 * minute });
   for (const ms of [11 * minute, 10 * minute, 5 * minute + 17 * second, minute + second, 9 * minute + 59 * second]) {
     expect(past.snapshotAt(start + ms)).toEqual(asJson(taken(ms)));
@@ -55,10 +55,10 @@ test('every snapshot of the last ten minutes is restored exactly, for any time u
 
 test('older snapshots are kept every ten seconds, then every minute, then dropped', async () => {
   const end = 26 * hour;
-  const past = await kept(end - 6 * hour, 5 * minute);
-  await kept(end - 130 * minute, minute, past, end - 6 * hour + minute);
-  await kept(end - 20 * minute, 10 * second, past, end - 130 * minute + 10 * second);
-  await kept(end, 5 * second, past, end - 20 * minute + 5 * second);
+  const past = await fillHistory(end - 6 * hour, 5 * minute);
+  await fillHistory(end - 130 * minute, minute, past, end - 6 * hour + minute);
+  await fillHistory(end - 20 * minute, 10 * second, past, end - 130 * minute + 10 * second);
+  await fillHistory(end, 5 * second, past, end - 20 * minute + 5 * second);
   expect(shownAt(past, end - 7 * second)).toBe(end - 10 * second);
   expect(shownAt(past, end - 5 * second)).toBe(end - 5 * second);
   expect(shownAt(past, end - hour - second)).toBe(end - hour - 10 * second);
@@ -71,9 +71,9 @@ test('older snapshots are kept every ten seconds, then every minute, then droppe
 });
 
 test('a step goes to the adjacent retained snapshot', async () => {
-  const past = await kept(50 * minute, minute);
-  await kept(170 * minute, 10 * second, past, 50 * minute + 10 * second);
-  await kept(3 * hour, second, past, 170 * minute + second);
+  const past = await fillHistory(50 * minute, minute);
+  await fillHistory(170 * minute, 10 * second, past, 50 * minute + 10 * second);
+  await fillHistory(3 * hour, second, past, 170 * minute + second);
   const beside = (ms: number, by: 1 | -1): number | null => {
     const at = past.beside(start + ms, by);
     return at === null ? null : at - start;
@@ -87,11 +87,11 @@ test('a step goes to the adjacent retained snapshot', async () => {
 
 describe('snapshots between the regularly retained ones', () => {
   test('are kept if a verdict changed', async () => {
-    const past = await kept(5 * minute, 10 * second);
+    const past = await fillHistory(5 * minute, 10 * second);
     const [gone, back] = [5 * minute + 13 * second, 5 * minute + 26 * second];
     for (let ms = 5 * minute + second; ms < 6 * minute; ms += second)
       past.keep(taken(ms), ms >= gone && ms < back ? downReport : reportOf(ms));
-    await kept(18 * minute, 10 * second, past, 6 * minute);
+    await fillHistory(18 * minute, 10 * second, past, 6 * minute);
     expect([shownAt(past, gone - 1), shownAt(past, gone), shownAt(past, gone + 900)]).toEqual([
       5 * minute + 10 * second,
       gone,
@@ -102,9 +102,9 @@ describe('snapshots between the regularly retained ones', () => {
   });
 
   test('are limited in number if a verdict keeps flapping', async () => {
-    const past = createPast();
+    const past = createSnapshotHistory();
     for (let ms = 0; ms < 10 * minute; ms += second) past.keep(taken(ms), ms % 2_000 === 0 ? downReport : reportOf(ms));
-    await kept(22 * minute, 10 * second, past, 10 * minute);
+    await fillHistory(22 * minute, 10 * second, past, 10 * minute);
     let amount = 0;
     for (let at = past.beside(start - 1, 1); at !== null && at < start + 10 * minute; at = past.beside(at, 1))
       amount += 1;
@@ -113,7 +113,7 @@ describe('snapshots between the regularly retained ones', () => {
 });
 
 test('an unchanged snapshot within one poll interval is not stored again, but a changed one is', () => {
-  const past = createPast();
+  const past = createSnapshotHistory();
   past.keep(taken(0), reportOf(0));
   const bytes = past.bytes();
   past.keep({ ...taken(0), at: start + 40 }, reportOf(0));
@@ -126,7 +126,7 @@ test('an unchanged snapshot within one poll interval is not stored again, but a 
 });
 
 test('setting the clock back drops the snapshots now in the future, and a suspend leaves only a gap', async () => {
-  const past = await kept(30 * minute, 10 * second);
+  const past = await fillHistory(30 * minute, 10 * second);
   const back = 20 * minute + 400;
   past.keep({ ...taken(7_000), at: start + back }, reportOf(0));
   expect(past.range?.to).toBe(start + back);
@@ -138,20 +138,20 @@ test('setting the clock back drops the snapshots now in the future, and a suspen
   expect(past.snapshotAt(start + back + minute)).toEqual(asJson(taken(back + minute)));
 
   const slept = back + 20 * hour;
-  await kept(slept + 3 * minute, second, past, slept);
+  await fillHistory(slept + 3 * minute, second, past, slept);
   expect(shownAt(past, slept - 1)).toBe(back + 119 * second - ((119 * second) % minute));
-  await kept(slept + 40 * hour, hour, past, slept + 40 * hour);
+  await fillHistory(slept + 40 * hour, hour, past, slept + 40 * hour);
   expect(past.range).toEqual({ from: start + slept + 40 * hour, to: start + slept + 40 * hour });
 });
 
 test('the second day uses no more memory than the first', async () => {
-  const past = createPast();
+  const past = createSnapshotHistory();
   const sizes: number[] = [];
   for (const day of [0, 1]) {
-    await kept((day + 1) * 24 * hour - 3 * minute, 3 * minute, past, day * 24 * hour);
+    await fillHistory((day + 1) * 24 * hour - 3 * minute, 3 * minute, past, day * 24 * hour);
     // Wait for background compression to finish.
-    const seen: number[] = [];
-    const isSettled = () => seen.push(past.bytes()) > 1 && seen.at(-1) === seen.at(-2);
+    const byteCounts: number[] = [];
+    const isSettled = () => byteCounts.push(past.bytes()) > 1 && byteCounts.at(-1) === byteCounts.at(-2);
     await expect.poll(isSettled, { interval: 100, timeout: 10_000 }).toBe(true);
     sizes.push(past.bytes());
     expect(sizes.at(-1)).toBeLessThan(8 * 2 ** 20);

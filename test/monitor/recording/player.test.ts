@@ -2,14 +2,19 @@ import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
 import type { StackEvent } from '../../../source/base/events.ts';
 import { createHistory } from '../../../source/monitor/history.ts';
-import { createPlayer, fastest, type PlayerOptions, slowest } from '../../../source/monitor/recording/player.ts';
-import type { Past } from '../../../source/monitor/types.ts';
+import {
+  createPlayer,
+  maxPlaybackSpeed,
+  minPlaybackSpeed,
+  type PlayerOptions,
+} from '../../../source/monitor/recording/player.ts';
+import type { SnapshotHistory } from '../../../source/monitor/types.ts';
 import { healthySnapshot, now as start } from '../../helpers/snapshots.ts';
 
 const second = 1_000;
 
 /** Builds a history with one snapshot per second from `start`, omitting the seconds inside `without`. */
-function past(seconds: number, without: readonly [number, number] = [0, 0]): Past {
+function past(seconds: number, without: readonly [number, number] = [0, 0]): SnapshotHistory {
   const taken = Array.from({ length: seconds + 1 }, (_, index) => index)
     .filter((index) => index <= without[0] || index >= without[1])
     .map((index) => healthySnapshot({ at: start + index * second }));
@@ -116,9 +121,9 @@ test('the speed doubles or halves within its limits without changing the positio
   pass(1_000);
   expect([at(), player.play?.speed]).toEqual([3_000, 2]);
   for (let count = 0; count < 20; count++) player.play?.faster(-1);
-  expect(player.play?.speed).toBe(slowest);
+  expect(player.play?.speed).toBe(minPlaybackSpeed);
   for (let count = 0; count < 20; count++) player.play?.faster(1);
-  expect(player.play?.speed).toBe(fastest);
+  expect(player.play?.speed).toBe(maxPlaybackSpeed);
   const back = Array.from({ length: 10 }, () => {
     player.play?.faster(-1);
     return player.play?.speed;
@@ -198,7 +203,7 @@ test('a closed player shows no more frames', () => {
 });
 
 test('an empty recording neither plays nor fails', () => {
-  const nothing: Past = { range: null, snapshotAt: () => null, beside: () => null };
+  const nothing: SnapshotHistory = { range: null, snapshotAt: () => null, beside: () => null };
   const { player, pass } = played({ past: nothing });
   player.step('second', 1);
   player.step('event', -1);
@@ -225,7 +230,7 @@ test('an overnight gap takes one second to play and one step to cross', () => {
 
 test('an unreadable snapshot pauses playback on the previous one with an error, and other snapshots stay reachable', () => {
   const whole = past(60);
-  const broken: Past = {
+  const broken: SnapshotHistory = {
     ...whole,
     snapshotAt(at) {
       if (at >= start + 5_000 && at < start + 6_000) throw new StackError('garbage', 'that cannot be read');
@@ -236,12 +241,12 @@ test('an unreadable snapshot pauses playback on the previous one with an error, 
   expect(player.play?.trouble).toEqual({ text: 'cut off' });
   pass(20_000);
   expect([shown(), at(), player.position().moves]).toEqual([4_000, 4_000, false]);
-  const told = player.play?.trouble;
-  expect(told).toEqual({ text: 'that cannot be read' });
+  const firstError = player.play?.trouble;
+  expect(firstError).toEqual({ text: 'that cannot be read' });
   player.step('second', 1);
   expect(shown()).toBe(4_000);
-  expect(player.play?.trouble).toEqual(told);
-  expect(player.play?.trouble).not.toBe(told);
+  expect(player.play?.trouble).toEqual(firstError);
+  expect(player.play?.trouble).not.toBe(firstError);
   player.goTo(start + 7_000);
   player.step('second', -1);
   player.step('second', -1);

@@ -6,10 +6,10 @@ import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
 import type { StackError } from '../../../source/base/errors.ts';
 import { createRecorderFile } from '../../../source/monitor/recording/recorder-file.ts';
-import { newPath, opened, recorderAt, seenAt } from '../recordings.ts';
+import { healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
 
 test('after SIGKILL, everything except the last second of the recording is readable', { timeout: 20_000 }, async () => {
-  const path = newPath();
+  const path = tempRecordingPath();
   const child = spawn(process.execPath, [join(import.meta.dirname, '../../helpers/doomed-recorder.ts'), path], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -20,7 +20,7 @@ test('after SIGKILL, everything except the last second of the recording is reada
     if (served.length === 40) child.kill('SIGKILL');
   }
   await ended;
-  const { past } = opened(path);
+  const { past } = openTestRecording(path);
   const [first = 0, last = 0] = [served[0], served.at(-1)];
   expect(last - first).toBeGreaterThan(1_500);
   expect(past.range?.from).toBe(first);
@@ -33,7 +33,7 @@ test('after SIGKILL, everything except the last second of the recording is reada
 });
 
 test('written data is synced to disk within a second, and no sync runs without new data', async () => {
-  const path = newPath();
+  const path = tempRecordingPath();
   const fail = (error: StackError) => expect.unreachable(error.message);
   const synced: string[] = [];
   const file = createRecorderFile(path, fail, async () => void synced.push(readFileSync(path, 'utf8')));
@@ -45,7 +45,7 @@ test('written data is synced to disk within a second, and no sync runs without n
 
 test('a write backlog overflow during close is reported, and the file is closed only once', async () => {
   const closings: Promise<void>[] = [];
-  const file = createRecorderFile(newPath(), () => void closings.push(file.close()));
+  const file = createRecorderFile(tempRecordingPath(), () => void closings.push(file.close()));
   file.append(Buffer.from('begun'));
   closings.push(file.close());
   file.append(Buffer.alloc(17 * 2 ** 20));
@@ -56,18 +56,18 @@ test('a write backlog overflow during close is reported, and the file is closed 
 test.each([
   ['removed', (path: string) => rmSync(path)],
   ['moved', (path: string) => renameSync(path, `${path}.old`)],
-])('a file that is %s during recording ends the recording with one error', async (_, away) => {
-  const path = newPath();
-  const told: StackError[] = [];
-  const { recorder, publish } = recorderAt(path, { onEnd: (error) => void told.push(error) });
-  publish(seenAt(0));
-  away(path);
+])('a file that is %s during recording ends the recording with one error', async (_, displaceFile) => {
+  const path = tempRecordingPath();
+  const errors: StackError[] = [];
+  const { recorder, publish } = recorderAt(path, { onEnd: (error) => void errors.push(error) });
+  publish(healthySnapshotAfter(0));
+  displaceFile(path);
   await expect
-    .poll(() => told.map(({ message }) => message), { timeout: 4_000 })
+    .poll(() => errors.map(({ message }) => message), { timeout: 4_000 })
     .toEqual([`${path} is not recorded any more: the file was moved or removed`]);
   const { bytes } = recorder;
-  publish(seenAt(1_000));
+  publish(healthySnapshotAfter(1_000));
   expect(recorder.bytes).toBe(bytes);
   await recorder.stop();
-  expect(told.length).toBe(1);
+  expect(errors.length).toBe(1);
 });

@@ -2,16 +2,16 @@ import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { createHistory } from '../../../source/monitor/history.ts';
 import {
-  firstLine,
+  encodeRecord,
   openRecordingFile,
-  recordBytes,
+  recordingHeaderLine,
   recordKinds,
 } from '../../../source/monitor/recording/recording-file.ts';
-import type { History } from '../../../source/monitor/types.ts';
+import type { MetricHistory } from '../../../source/monitor/types.ts';
 import { report } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { healthySnapshot, now } from '../../helpers/snapshots.ts';
-import { newPath, opened, recorderAt } from '../recordings.ts';
+import { openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
 
 const rows = healthySnapshot().containers.slice(0, 1);
 const key = `cpu:${rows[0]?.name}`;
@@ -27,11 +27,11 @@ function busy(second: number): Snapshot {
   return healthySnapshot({ at: at(second), containers, etcd: null, patroni: null, redis: null, sentinel: null });
 }
 
-const looked = [400, 900, 1_200, 1_499];
+const sampledSeconds = [400, 900, 1_200, 1_499];
 
 /** Records 25 minutes of those snapshots, and captures the graphs that the live UI showed at the time. */
 async function recorded() {
-  const path = newPath();
+  const path = tempRecordingPath();
   const live = createHistory();
   const shown = new Map<number, ReturnType<typeof drawn>>();
   const { recorder, publish } = recorderAt(path);
@@ -39,7 +39,7 @@ async function recorded() {
     const snapshot = busy(second);
     live.record(report(snapshot), snapshot.at);
     publish(snapshot);
-    if (looked.includes(second)) shown.set(second, drawn(live));
+    if (sampledSeconds.includes(second)) shown.set(second, drawn(live));
   }
   await recorder.stop();
   return { path, shown };
@@ -48,21 +48,21 @@ async function recorded() {
 /** Copies a recording without its metrics records, as older versions wrote it. */
 function older(path: string): string {
   const file = openRecordingFile(path);
-  const parts: Uint8Array[] = [Buffer.from(firstLine)];
+  const parts: Uint8Array[] = [Buffer.from(recordingHeaderLine)];
   file.scan(
     ({ kind, at }, payload) => {
-      if (kind !== recordKinds.figures) parts.push(recordBytes(kind as 1, at, payload));
+      if (kind !== recordKinds.figures) parts.push(encodeRecord(kind as 1, at, payload));
     },
     () => expect.unreachable(),
   );
   file.close();
-  const without = newPath('older');
+  const without = tempRecordingPath('older');
   writeFileSync(without, Buffer.concat(parts));
   return without;
 }
 
 /** Returns all graphs of the metric, rounded. The first point is dropped, because its slot may be only partly filled. */
-function drawn(history: History) {
+function drawn(history: MetricHistory) {
   const round = (points: readonly (number | null)[]) =>
     points.slice(1).map((point) => point && Math.round(point * 100) / 100);
   const graph = (span: '10m' | '2h' | '24h') => {
@@ -74,15 +74,15 @@ function drawn(history: History) {
 
 test('replayed graphs match the live graphs, including spikes shorter than a minute', async () => {
   const { path, shown } = await recorded();
-  const { historyAt } = opened(path);
-  for (const second of looked.toReversed()) expect(drawn(historyAt(at(second)))).toEqual(shown.get(second));
+  const { historyAt } = openTestRecording(path);
+  for (const second of sampledSeconds.toReversed()) expect(drawn(historyAt(at(second)))).toEqual(shown.get(second));
   expect(Math.max(...drawn(historyAt(at(1_499))).hours.points.map(Number))).toBe(95);
 });
 
 test('the graphs at a given time are the same after playing on and seeking back, also in an older file', async () => {
   const { path } = await recorded();
   for (const one of [path, older(path)]) {
-    const { historyAt } = opened(one);
+    const { historyAt } = openTestRecording(one);
     const before = drawn(historyAt(at(700)));
     for (let second = 760; second < 1_500; second += 60) drawn(historyAt(at(second)));
     expect(drawn(historyAt(at(700)))).toEqual(before);
@@ -91,16 +91,16 @@ test('the graphs at a given time are the same after playing on and seeking back,
 
 test('the first frame does not wait for snapshots, and the callback fires when finer data has loaded', async () => {
   const { path, shown } = await recorded();
-  const { historyAt } = opened(path);
-  let told = 0;
+  const { historyAt } = openTestRecording(path);
+  let notifications = 0;
   const history = historyAt(at(1_200), () => {
-    told += 1;
+    notifications += 1;
   });
   const wanted = shown.get(1_200);
   const first = drawn(history);
   expect({ ...first, near: null }).toEqual({ ...wanted, near: null });
   expect(first.near.points).not.toEqual(wanted?.near.points);
   expect(first.near.points).toHaveLength(599);
-  await expect.poll(() => told).toBe(1);
+  await expect.poll(() => notifications).toBe(1);
   expect(drawn(history)).toEqual(wanted);
 });

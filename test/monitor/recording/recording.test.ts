@@ -2,34 +2,34 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
-import type { Past } from '../../../source/monitor/types.ts';
+import type { SnapshotHistory } from '../../../source/monitor/types.ts';
 import { report } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { now } from '../../helpers/snapshots.ts';
-import { eventAt, newPath, opened, recorderAt, seenAt } from '../recordings.ts';
+import { eventAt, healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
 
 /** Records three minutes, with a snapshot every second and an event every 30 seconds. */
 async function threeMinutes(): Promise<{ path: string; served: readonly Snapshot[] }> {
-  const path = newPath();
+  const path = tempRecordingPath();
   const { recorder, publish } = recorderAt(path);
-  const served: Snapshot[] = [];
+  const published: Snapshot[] = [];
   for (let second = 0; second < 180; second++) {
-    const snapshot = seenAt(1_000 * second);
-    served.push(snapshot);
+    const snapshot = healthySnapshotAfter(1_000 * second);
+    published.push(snapshot);
     publish(snapshot, ...(second % 30 === 0 ? [eventAt(1_000 * second, `event ${second}`)] : []));
   }
   await recorder.stop();
-  return { path, served };
+  return { path, served: published };
 }
 
 /** Yields the timestamp of every recorded snapshot, oldest first. */
-function* momentsOf(past: Past): Iterable<number> {
+function* momentsOf(past: SnapshotHistory): Iterable<number> {
   for (let at = past.range?.from ?? null; at !== null; at = past.beside(at, 1)) yield at;
 }
 
 test('replay returns the recorded snapshot for every timestamp, in any access order', async () => {
   const { path, served } = await threeMinutes();
-  const { past, events, meta, notes } = opened(path);
+  const { past, events, meta, notes } = openTestRecording(path);
   expect(past.range).toEqual({ from: now, to: now + 179_000 });
   expect([...momentsOf(past)].map((at) => past.snapshotAt(at))).toEqual(served);
   for (const second of [179, 0, 90, 61, 60, 59, 150, 1]) {
@@ -54,7 +54,7 @@ test('a recording is readable only by its owner, and an existing file is not ove
 
 test('the metric history at a past time contains only the samples known at that time', async () => {
   const { path } = await threeMinutes();
-  const { historyAt } = opened(path);
+  const { historyAt } = openTestRecording(path);
   const at = (second: number) => historyAt(now + 1_000 * second).series('cpu:paws-etcd1-1');
   const whole = at(179);
   expect(whole.length).toBeGreaterThan(30);
@@ -72,16 +72,16 @@ test('the metric history at a past time contains only the samples known at that 
 });
 
 test('after the clock is set back, timestamps are shifted forward by whole minutes so that every snapshot stays reachable', async () => {
-  const path = newPath();
+  const path = tempRecordingPath();
   const { recorder, publish } = recorderAt(path);
   const hour = 3_600_000;
-  for (const ms of [0, 1_000]) publish(seenAt(ms), eventAt(ms, `${ms}`));
+  for (const ms of [0, 1_000]) publish(healthySnapshotAfter(ms), eventAt(ms, `${ms}`));
   // An event from just before the clock change is published together with the first snapshot on the new clock.
-  publish(seenAt(2_000 - hour), eventAt(1_500, 'before'), eventAt(2_000 - hour, 'after'));
-  for (let ms = 3_000; ms <= 70_000; ms += 1_000) publish(seenAt(ms - hour));
-  publish(seenAt(90_000));
+  publish(healthySnapshotAfter(2_000 - hour), eventAt(1_500, 'before'), eventAt(2_000 - hour, 'after'));
+  for (let ms = 3_000; ms <= 70_000; ms += 1_000) publish(healthySnapshotAfter(ms - hour));
+  publish(healthySnapshotAfter(90_000));
   await recorder.stop();
-  const { past, events, notes, historyAt } = opened(path);
+  const { past, events, notes, historyAt } = openTestRecording(path);
   expect([...momentsOf(past)].map((at) => at - now)).toEqual([
     ...Array.from({ length: 71 }, (_, second) => 1_000 * second),
     90_000,
@@ -91,8 +91,8 @@ test('after the clock is set back, timestamps are shifted forward by whole minut
   expect(shown?.at).toBe(now + 5_000);
   const ages = (snapshot: Snapshot) =>
     report(snapshot).containers.map(({ name, ageMs, uptimeMs, cpuPercent }) => ({ name, ageMs, uptimeMs, cpuPercent }));
-  expect(shown && ages(shown)).toEqual(ages(seenAt(5_000 - hour)));
-  expect(past.snapshotAt(now + 90_000)).toEqual(seenAt(90_000));
+  expect(shown && ages(shown)).toEqual(ages(healthySnapshotAfter(5_000 - hour)));
+  expect(past.snapshotAt(now + 90_000)).toEqual(healthySnapshotAfter(90_000));
   expect(events.map(({ seenAt, text }) => [seenAt - now, text])).toEqual([
     [0, '0'],
     [1_000, '1000'],
@@ -105,44 +105,44 @@ test('after the clock is set back, timestamps are shifted forward by whole minut
 });
 
 test('drill reports are stored unchanged in the recording', async () => {
-  const path = newPath();
-  let tell: (report: unknown) => void = () => {};
+  const path = tempRecordingPath();
+  let emitReport: (report: unknown) => void = () => {};
   let closed = 0;
   const { recorder, publish } = recorderAt(path, {
-    drillReports: (told) => {
-      tell = told;
+    drillReports: (received) => {
+      emitReport = received;
       return { close: async () => void closed++ };
     },
   });
-  publish(seenAt(0));
-  tell({ drill: 'patroni-leader-kill', verdict: 'passed' });
+  publish(healthySnapshotAfter(0));
+  emitReport({ drill: 'patroni-leader-kill', verdict: 'passed' });
   await recorder.stop();
   expect(closed).toBe(1);
-  expect(opened(path).drills).toEqual([{ drill: 'patroni-leader-kill', verdict: 'passed' }]);
+  expect(openTestRecording(path).drills).toEqual([{ drill: 'patroni-leader-kill', verdict: 'passed' }]);
 });
 
 test('events from before the recording started are included, and each event is stored once', async () => {
-  const path = newPath();
+  const path = tempRecordingPath();
   const { recorder, publish } = recorderAt(path);
-  publish(seenAt(0), eventAt(-5_000, 'before'), eventAt(0, 'first'));
-  publish(seenAt(0));
-  publish(seenAt(1_000), eventAt(1_000, 'second'));
+  publish(healthySnapshotAfter(0), eventAt(-5_000, 'before'), eventAt(0, 'first'));
+  publish(healthySnapshotAfter(0));
+  publish(healthySnapshotAfter(1_000), eventAt(1_000, 'second'));
   await recorder.stop();
-  expect(opened(path).events.map(({ text }) => text)).toEqual(['before', 'first', 'second']);
+  expect(openTestRecording(path).events.map(({ text }) => text)).toEqual(['before', 'first', 'second']);
 });
 
 /** Records a few snapshots around a keyframe, of a stack small enough to test every byte position. */
 async function fewSeconds(): Promise<{ bytes: Buffer; served: readonly Snapshot[] }> {
-  const path = newPath();
+  const path = tempRecordingPath();
   const { recorder, publish } = recorderAt(path);
   const nothing = { containers: [], etcd: [], patroni: null, redis: null, sentinel: null };
-  const served = [0, 1_000, 59_000, 60_000, 61_000].map((ms) => seenAt(ms, nothing));
-  for (const snapshot of served) publish(snapshot, eventAt(0, 'x'));
+  const published = [0, 1_000, 59_000, 60_000, 61_000].map((ms) => healthySnapshotAfter(ms, nothing));
+  for (const snapshot of published) publish(snapshot, eventAt(0, 'x'));
   await recorder.stop();
-  return { bytes: readFileSync(path), served };
+  return { bytes: readFileSync(path), served: published };
 }
 
-function openWith(bytes: Uint8Array, path = newPath('damaged')) {
+function openWith(bytes: Uint8Array, path = tempRecordingPath('damaged')) {
   writeFileSync(path, bytes);
   const recording = openRecording(path);
   const shows = [...momentsOf(recording.past)].map((at) => recording.past.snapshotAt(at));
@@ -154,21 +154,21 @@ test('a file truncated at any byte replays its complete snapshots and reports th
   timeout: 30_000,
 }, async () => {
   const { bytes, served } = await fewSeconds();
-  const path = newPath('cut');
+  const path = tempRecordingPath('cut');
   const begins = bytes.indexOf('\n') + 1;
   const counts = new Set<number>();
   for (let length = begins; length <= bytes.length; length += 1) {
-    let told: ReturnType<typeof openWith>;
+    let received: ReturnType<typeof openWith>;
     try {
-      told = openWith(bytes.subarray(0, length), path);
+      received = openWith(bytes.subarray(0, length), path);
     } catch (error) {
       expect(String(error)).toMatch(/shows nothing: it was ended before anything was seen/);
       continue;
     }
-    expect(JSON.stringify(told.shows)).toBe(JSON.stringify(served.slice(0, told.shows.length)));
-    expect(told.notes.length).toBeLessThanOrEqual(1);
-    for (const note of told.notes) expect(note).toMatch(/^Its last \d+ bytes? are left out/);
-    counts.add(told.shows.length);
+    expect(JSON.stringify(received.shows)).toBe(JSON.stringify(served.slice(0, received.shows.length)));
+    expect(received.notes.length).toBeLessThanOrEqual(1);
+    for (const note of received.notes) expect(note).toMatch(/^Its last \d+ bytes? are left out/);
+    counts.add(received.shows.length);
   }
   expect([...counts]).toEqual([1, 2, 3, 4, 5]);
 });
@@ -176,7 +176,7 @@ test('a file truncated at any byte replays its complete snapshots and reports th
 test('a corrupt byte loses only the frames up to the next keyframe and is reported', { timeout: 30_000 }, async () => {
   const { bytes, served } = await fewSeconds();
   const texts = new Set(served.map((snapshot) => JSON.stringify(snapshot)));
-  const path = newPath('wrong');
+  const path = tempRecordingPath('wrong');
   const begins = bytes.indexOf('\n') + 1;
   for (let place = begins; place < bytes.length; place += 3) {
     const wrong = Buffer.from(bytes);
@@ -200,7 +200,7 @@ test.each([
   ],
   ['no snapshot', 'paws-top recording 1\n', /shows nothing: it was ended before anything was seen$/],
 ])('opening %s fails with a clear message', (_, content, message) => {
-  const path = newPath('odd');
+  const path = tempRecordingPath('odd');
   writeFileSync(path, content);
   expect(() => openRecording(path)).toThrow(
     expect.objectContaining({ kind: 'precondition', message: expect.stringMatching(message) }),
@@ -208,7 +208,7 @@ test.each([
 });
 
 test('a missing file, a directory and a named pipe each fail with a clear message', () => {
-  const path = newPath('nothing');
+  const path = tempRecordingPath('nothing');
   expect(() => openRecording(path)).toThrow(/there is no such file; name a file that `paws-top record` wrote$/);
   execFileSync('mkfifo', [`${path}.pipe`]);
   expect(() => openRecording(`${path}.pipe`)).toThrow(/is no file; name one/);

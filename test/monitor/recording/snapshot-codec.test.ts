@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import {
   createSnapshotDecoder,
   createSnapshotEncoder,
-  type Frame,
+  type SnapshotFrame,
 } from '../../../source/monitor/recording/snapshot-codec.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import * as situations from '../../helpers/situations.ts';
@@ -12,7 +12,7 @@ import { having, healthySnapshot, now } from '../../helpers/snapshots.ts';
 const asJson = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 
 /** Round-trips the snapshots through a new encoder and decoder. Results are JSON text, so that key order is compared too. */
-function through(snapshots: readonly Snapshot[]): { frames: readonly Frame[]; decoded: readonly string[] } {
+function roundTrip(snapshots: readonly Snapshot[]): { frames: readonly SnapshotFrame[]; decoded: readonly string[] } {
   const encoder = createSnapshotEncoder();
   const decoder = createSnapshotDecoder();
   const frames = snapshots.map((snapshot) => encoder.encode(snapshot));
@@ -42,7 +42,7 @@ function later(snapshot: Snapshot, ms: number): Snapshot {
 
 test('a series of different stack states round-trips exactly, with only the first frame as a keyframe', () => {
   const healthy = healthySnapshot();
-  const told = [
+  const inputs = [
     healthy,
     having(healthy, situations.stopped('patroni2')),
     having(healthy, situations.stopped('patroni2'), situations.noLeader),
@@ -54,13 +54,13 @@ test('a series of different stack states round-trips exactly, with only the firs
     later(healthy, 990),
     later(later(healthy, 990), 20),
   ].map((snapshot, index) => ({ ...snapshot, at: now + 1_000 * index }));
-  const { frames, decoded } = through(told);
-  expect(decoded).toEqual(told.map((snapshot) => JSON.stringify(snapshot)));
-  expect(frames.map(({ key }) => key)).toEqual(told.map((_, index) => index === 0));
+  const { frames, decoded } = roundTrip(inputs);
+  expect(decoded).toEqual(inputs.map((snapshot) => JSON.stringify(snapshot)));
+  expect(frames.map(({ key }) => key)).toEqual(inputs.map((_, index) => index === 0));
 });
 
 /** Generates every kind of number that a metric can be. */
-const figure = fc.oneof(
+const anyNumber = fc.oneof(
   fc.integer(),
   fc.maxSafeInteger(),
   fc.double(),
@@ -80,14 +80,18 @@ const figure = fc.oneof(
   fc.integer({ min: -1e6, max: 1e6 }).map((hundredths) => hundredths / 100),
   fc.integer({ min: 0, max: 1e6 }).map((ms) => now + ms),
 );
-const word = fc.oneof(fc.string(), fc.string({ unit: 'binary' }), fc.constantFrom('__proto__', 'at', '\ud800', ''));
+const anyString = fc.oneof(
+  fc.string(),
+  fc.string({ unit: 'binary' }),
+  fc.constantFrom('__proto__', 'at', '\ud800', ''),
+);
 /** After parsing the key `\\`, V8 (Node 24) mistakes any other key that starts with an escape for it. */
-const key = word.filter((text) => !text.includes('\\'));
+const key = anyString.filter((text) => !text.includes('\\'));
 const { tree } = fc.letrec<{ tree: unknown }>((again) => ({
   tree: fc.oneof(
     { depthSize: 'small', withCrossShrink: true },
-    figure,
-    word,
+    anyNumber,
+    anyString,
     fc.constantFrom(null, true, false, undefined),
     fc.array(again('tree'), { maxLength: 5 }),
     fc.dictionary(key, again('tree'), { maxKeys: 5 }),
@@ -99,11 +103,11 @@ test('arbitrary values round-trip as they would through JSON, even when the stru
   fc.assert(
     fc.property(fc.array(snapshot, { minLength: 1, maxLength: 8 }), (steps) => {
       let at = now;
-      const told = steps.map((step) => {
+      const inputs = steps.map((step) => {
         at += step.passed;
         return { at, tree: step.tree } as unknown as Snapshot;
       });
-      expect(through(told).decoded).toEqual(told.map((one) => JSON.stringify(one)));
+      expect(roundTrip(inputs).decoded).toEqual(inputs.map((one) => JSON.stringify(one)));
     }),
     { numRuns: 1_000 },
   );
@@ -111,10 +115,10 @@ test('arbitrary values round-trip as they would through JSON, even when the stru
 
 test('numbers that change within the same structure round-trip exactly', () => {
   fc.assert(
-    fc.property(fc.array(fc.array(figure, { minLength: 4, maxLength: 4 }), { maxLength: 12 }), (rows) => {
-      const told = rows.map((row, index) => ({ at: now + 250 * index, row, same: 'word' }) as unknown as Snapshot);
-      const { frames, decoded } = through(told);
-      expect(decoded).toEqual(told.map((one) => JSON.stringify(one)));
+    fc.property(fc.array(fc.array(anyNumber, { minLength: 4, maxLength: 4 }), { maxLength: 12 }), (rows) => {
+      const inputs = rows.map((row, index) => ({ at: now + 250 * index, row, same: 'word' }) as unknown as Snapshot);
+      const { frames, decoded } = roundTrip(inputs);
+      expect(decoded).toEqual(inputs.map((one) => JSON.stringify(one)));
       expect(frames.slice(1).every(({ key }) => !key)).toBe(true);
     }),
     { numRuns: 1_000 },
@@ -139,7 +143,7 @@ test('unchanged parts keep their object identity in the next decoded snapshot', 
 });
 
 test('a delta frame with typical metric changes is smaller than one kilobyte', () => {
-  const { frames } = through([healthySnapshot(), later(healthySnapshot(), 1_000), later(healthySnapshot(), 2_003)]);
+  const { frames } = roundTrip([healthySnapshot(), later(healthySnapshot(), 1_000), later(healthySnapshot(), 2_003)]);
   expect(frames[2]?.bytes.length).toBeLessThan(1_000);
 });
 

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import { report } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { claiming, having } from '../../helpers/situations.ts';
+import { having, withMemberStatus } from '../../helpers/situations.ts';
 import { etcdId, healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** A member with the default address, from which etcd derives its id (etcd server/etcdserver/api/membership/member.go). */
 const byDefault = (name: string) =>
-  claiming('etcd', name, () => ({
+  withMemberStatus('etcd', name, () => ({
     memberId: etcdId('etcd4'),
     leaderId: etcdId('etcd4'),
     roster: [

@@ -91,7 +91,7 @@ describe('determining the leader', () => {
 
   test('with two leaders in different terms, the majority wins and the disagreement is reported', () => {
     const newer = () => ({ leaderId: h.etcdId('etcd3'), term: 5 });
-    const result = assess(h.claiming('etcd', 'etcd1', newer), h.claiming('etcd', 'etcd3', newer));
+    const result = assess(h.withMemberStatus('etcd', 'etcd1', newer), h.withMemberStatus('etcd', 'etcd3', newer));
     expect(result.etcd).toMatchObject({ leader: 'etcd3', term: 5, verdict: 'degraded', quorum: { healthy: 2 } });
     expect(texts(result)[0]).toBe(
       'etcd members disagree on the leader: etcd1 and etcd3 follow etcd3 (term 5), etcd2 follows etcd2 (term 4)',
@@ -113,9 +113,9 @@ describe('the member list', () => {
 
   test('a learner never counts towards the quorum', () => {
     const withLearner = members.map((name) =>
-      h.claiming('etcd', name, (claim) => ({
+      h.withMemberStatus('etcd', name, (status) => ({
         learner: name === 'etcd3',
-        roster: claim.roster?.map((peer) => ({ ...peer, learner: peer.name === 'etcd3' })) ?? null,
+        roster: status.roster?.map((peer) => ({ ...peer, learner: peer.name === 'etcd3' })) ?? null,
       })),
     );
     expect(assess(...withLearner).etcd).toMatchObject({
@@ -130,10 +130,10 @@ describe('the member list', () => {
   });
 
   test('the member list of the most advanced member is used, and voters without a container count against the quorum', () => {
-    const grown = h.claiming('etcd', 'etcd2', (claim) => ({
-      raftIndex: claim.raftIndex + 5,
+    const grown = h.withMemberStatus('etcd', 'etcd2', (status) => ({
+      raftIndex: status.raftIndex + 5,
       roster: [
-        ...(claim.roster ?? []),
+        ...(status.roster ?? []),
         { memberId: 'abc', name: 'etcd9', learner: false, clientUrls: [], peerUrls: ['http://10.9.9.9:2380'] },
       ],
     }));
@@ -145,20 +145,22 @@ describe('the member list', () => {
 
   test('a member that was removed from the member list is reported', () => {
     const without = members.map((name) =>
-      h.claiming('etcd', name, (claim) => ({ roster: claim.roster?.filter((peer) => peer.name !== 'etcd3') ?? null })),
+      h.withMemberStatus('etcd', name, (status) => ({
+        roster: status.roster?.filter((peer) => peer.name !== 'etcd3') ?? null,
+      })),
     );
     expect(texts(assess(...without))).toContain("etcd3 is not in the cluster's member list");
   });
 
   test('without a member list, the discovered members are counted as voters', () => {
-    const unknown = members.map((name) => h.claiming('etcd', name, () => ({ roster: null })));
+    const unknown = members.map((name) => h.withMemberStatus('etcd', name, () => ({ roster: null })));
     expect(assess(...unknown).etcd?.quorum).toEqual({ size: 3, needed: 2, healthy: 3, canLose: 1 });
   });
 });
 
 describe('problems that members report', () => {
   const raised = (alarm: string, by: string) =>
-    members.map((name) => h.claiming('etcd', name, () => ({ alarms: [{ memberId: h.etcdId(by), alarm }] })));
+    members.map((name) => h.withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: h.etcdId(by), alarm }] })));
 
   test('a NOSPACE alarm is reported once, and makes the whole cluster down', () => {
     const result = assess(...raised('NOSPACE', 'etcd1'));
@@ -188,7 +190,7 @@ describe('problems that members report', () => {
 
   test('an alarm known only to an unresponsive member is not treated as active', () => {
     const result = assess(
-      h.claiming('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'CORRUPT' }] })),
+      h.withMemberStatus('etcd', 'etcd1', ({ memberId }) => ({ alarms: [{ memberId, alarm: 'CORRUPT' }] })),
       h.silent('etcd1'),
     );
     expect(result.verdict.level).toBe('degraded');
@@ -196,7 +198,7 @@ describe('problems that members report', () => {
 
   test('a large Raft lag is reported, and a small one is not', () => {
     const behind = (entries: number) =>
-      assess(h.claiming('etcd', 'etcd1', (claim) => ({ raftIndex: claim.raftIndex - entries })));
+      assess(h.withMemberStatus('etcd', 'etcd1', (status) => ({ raftIndex: status.raftIndex - entries })));
     expect(behind(400).verdict.level).toBe('ok');
     expect(behind(400).etcd?.members[0]?.lag).toBe(400);
     expect(texts(behind(6000))).toEqual(['etcd1 is 6 000 raft entries behind']);

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { lastingStack } from '../../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 
 // Several members at one address are distinguished by port, including when other members refer to them.
 
-const stack = lastingStack('one-address', {
+const stack = foreignStackForFile('one-address', {
   'compose.yaml': `
 x-redis: &redis
   image: paws-top/redis

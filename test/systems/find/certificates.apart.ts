@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
 import { certificatesFor } from '../../helpers/certificates.ts';
-import { etcdService, foreignStack, patroniFile as plainFile, wellReport } from '../../helpers/foreign-stack.ts';
+import {
+  etcdService,
+  foreignStack,
+  patroniFile as plainFile,
+  waitForHealthyReport,
+} from '../../helpers/foreign-stack.ts';
 
 const project = 'foreign-certificates';
 const mounts = ['ca.pem', 'node.pem', 'node.key'].map((name) => `"./${name}:/certs/${name}:ro"`).join(', ');
@@ -84,7 +89,7 @@ test('connects to all four systems when they accept only TLS and require a clien
     'patroni.yml': patroniFile,
     'sentinel.conf': sentinelFile,
   });
-  const { patroni, redis, sentinel } = await wellReport(project);
+  const { patroni, redis, sentinel } = await waitForHealthyReport(project);
   expect(patroni).toMatchObject({ leader: 'db', writable: true, members: [{ postgres: { reading: 'ok' } }] });
   expect(redis).toMatchObject({ master: 'cache1', canLose: 1 });
   expect(sentinel?.members[0]).toMatchObject({ reading: 'ok', masterSeen: 'cache1' });
@@ -103,6 +108,6 @@ services:${etcdService}
       .replace('host all all all md5', 'hostssl all all all reject, hostnossl all all all md5')
       .replace('fsync: off', 'fsync: off, ssl: on, ssl_cert_file: /certs/node.pem, ssl_key_file: /tmp/node.key'),
   });
-  const { patroni } = await wellReport('foreign-plain');
+  const { patroni } = await waitForHealthyReport('foreign-plain');
   expect(patroni).toMatchObject({ leader: 'db', members: [{ postgres: { reading: 'ok' } }] });
 });

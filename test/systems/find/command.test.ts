@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { commandsOf, option } from '../../../source/systems/find/command.ts';
+import { commandsOf, optionValue } from '../../../source/systems/find/command.ts';
 
 const programs = (argv: string[], env = {}) => commandsOf(argv, env).map(({ program }) => program);
 
@@ -45,8 +45,8 @@ test('empty input gives no commands, and an unclosed quote is tolerated', () => 
 });
 
 test('options are parsed in every form, and the last one wins', () => {
-  expect(option(['--port', '1', '--port=2'], 'port')).toBe('2');
-  expect(option(['-listen-client-urls=http://x:1'], 'listen-client-urls')).toBe('http://x:1');
-  expect(option(['--ports', '1'], 'port')).toBe(null);
-  expect(option(['--port'], 'port')).toBe(null);
+  expect(optionValue(['--port', '1', '--port=2'], 'port')).toBe('2');
+  expect(optionValue(['-listen-client-urls=http://x:1'], 'listen-client-urls')).toBe('http://x:1');
+  expect(optionValue(['--ports', '1'], 'port')).toBe(null);
+  expect(optionValue(['--port'], 'port')).toBe(null);
 });

@@ -6,7 +6,7 @@ import { connectEngine } from '../../../source/engine/connect.ts';
 import { tunnelTo } from '../../../source/engine/tunnel.ts';
 import type { ContainerDetails, Discovered, Engine } from '../../../source/engine/types.ts';
 import { discover } from '../../../source/systems/find/discovery.ts';
-import { always } from '../../../source/systems/systems.ts';
+import { coreSystems } from '../../../source/systems/systems.ts';
 import { docker, ensureStack, eventually } from '../../helpers/stack.ts';
 
 let engine: Engine;
@@ -40,7 +40,7 @@ const idOf = (service: string) =>
 
 test('finds 13 containers and three members of each system', () => {
   expect(found.topology.containers.map(({ service }) => service)).toHaveLength(13);
-  for (const system of Object.keys(always)) {
+  for (const system of Object.keys(coreSystems)) {
     const names = found.topology.members.filter((member) => member.system === system).map(({ name }) => name);
     expect(names).toEqual([1, 2, 3].map((n) => `${system}${n}`));
   }
@@ -89,16 +89,16 @@ test("sampled memory usage agrees with the engine's statistics", async () => {
   const sampler = engine.usage();
   const targets = details.map(({ container, pid }) => ({ id: container.id, pid }));
   await sampler.sample(targets);
-  const claims = await sampler.sample(targets);
+  const samples = await sampler.sample(targets);
   for (const service of ['etcd1', 'patroni1', 'redis1']) {
-    const claim = claims.get(idOf(service));
-    if (claim === undefined || claim instanceof Error) return expect.fail(`${service}: ${claim}`);
+    const sample = samples.get(idOf(service));
+    if (sample === undefined || sample instanceof Error) return expect.fail(`${service}: ${sample}`);
     const { usage, stats } = (await docker.getContainer(idOf(service)).stats({ stream: false, 'one-shot': true }))
       .memory_stats;
-    const told = usage - (stats.total_inactive_file ?? stats.inactive_file);
-    expect(claim.memoryBytes).toBeGreaterThan(0.7 * told);
-    expect(claim.memoryBytes).toBeLessThan(1.3 * told);
-    expect(claim.cpuPercent).toBeGreaterThanOrEqual(0);
+    const reported = usage - (stats.total_inactive_file ?? stats.inactive_file);
+    expect(sample.memoryBytes).toBeGreaterThan(0.7 * reported);
+    expect(sample.memoryBytes).toBeLessThan(1.3 * reported);
+    expect(sample.cpuPercent).toBeGreaterThanOrEqual(0);
   }
 });
 
@@ -106,10 +106,10 @@ test('container changes arrive as events, including a healthy event after each p
   const stop = new AbortController();
   onTestFinished(() => stop.abort());
   const opened = Promise.withResolvers<void>();
-  const told: string[] = [];
+  const reported: string[] = [];
   const listening = async () => {
     for await (const { name, action } of engine.events(stop.signal, opened.resolve)) {
-      if (name === 'paws-top-event-test' && !action.startsWith('network-')) told.push(action);
+      if (name === 'paws-top-event-test' && !action.startsWith('network-')) reported.push(action);
     }
   };
   listening().catch(opened.reject);
@@ -122,13 +122,13 @@ test('container changes arrive as events, including a healthy event after each p
   });
   onTestFinished(() => sleeper.remove({ force: true, v: true }));
   await sleeper.start();
-  const toldUntilHealthy = () =>
-    eventually(() => (told.at(-1) === 'health_status: healthy' ? told.splice(0) : null), 10_000);
-  expect(await toldUntilHealthy()).toEqual(['create', 'start', 'health_status: healthy']);
+  const eventsUntilHealthy = () =>
+    eventually(() => (reported.at(-1) === 'health_status: healthy' ? reported.splice(0) : null), 10_000);
+  expect(await eventsUntilHealthy()).toEqual(['create', 'start', 'health_status: healthy']);
   for (const _ of ['once', 'twice']) {
     await sleeper.pause();
     await sleeper.unpause();
     // A pause this short may be reported twice: by the command and by containerd's late event (moby daemon/monitor.go).
-    expect([...new Set(await toldUntilHealthy())]).toEqual(['pause', 'unpause', 'health_status: healthy']);
+    expect([...new Set(await eventsUntilHealthy())]).toEqual(['pause', 'unpause', 'health_status: healthy']);
   }
 });

@@ -4,7 +4,7 @@ import { toDetails } from '../../../source/engine/details.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { discover } from '../../../source/systems/find/discovery.ts';
-import { captured, containerWith, fullStack } from '../../engine/containers.ts';
+import { containerWith, fullStack, loadCapturedInspects } from '../../engine/containers.ts';
 import { noControl } from '../../helpers/fake-control.ts';
 
 /** A fake engine that only serves files, and records which paths are read. */
@@ -100,10 +100,10 @@ test('a temporarily unreadable file leaves the member without a password, and is
   const stuck = engineWith({}, { readFile: () => Promise.reject(new StackError('timeout', 'no answer')) });
   const { access } = await discover(stuck, running(fullStack()), { project: null });
   expect(access).toHaveLength(12);
-  let asked = 0;
-  stuck.readFile = async () => `requirepass again${asked++}`;
+  let readCount = 0;
+  stuck.readFile = async () => `requirepass again${readCount++}`;
   await discover(stuck, running(fullStack()), { project: null });
-  expect(asked).toBe(3);
+  expect(readCount).toBe(3);
 });
 
 test('files are still read when the engine rejects commands in containers', async () => {
@@ -133,7 +133,10 @@ test('Redis inherits its password from the Sentinel that monitors it, and Patron
   const conf = ['monitor mymaster 10.0.0.1 6379 2', 'known-replica mymaster 10.0.0.2 6379', 'auth-pass mymaster "a b"'];
   const engine = engineWith({ '/s.conf': conf.map((line) => `sentinel ${line}`).join('\n') });
   const { access } = await discover(engine, all, { project: 'p' });
-  const passwords = access.map((way) => [way.member.name, (way.postgres ?? way).credentials.password]);
+  const passwords = access.map((connection) => [
+    connection.member.name,
+    (connection.postgres ?? connection).credentials.password,
+  ]);
   expect(Object.fromEntries(passwords)).toEqual({
     ...{ main: 'a b', copy: 'a b', other: null, watcher: null },
     ...{ pg1: 'boss', pg2: 'boss' },
@@ -171,7 +174,7 @@ test('a member with TLS enabled in the project file is sent the client certifica
 });
 
 test('a killed container is still a member', async () => {
-  const [killed] = captured('killed').map(toDetails);
+  const [killed] = loadCapturedInspects('killed').map(toDetails);
   const stack = running(fullStack()).filter(({ container }) => container.service !== 'redis1');
   const { topology, access } = await discover(engineWith(), [...stack, killed as ContainerDetails], { project: null });
   expect(topology.containers.find(({ service }) => service === 'redis1')).toMatchObject({
@@ -292,9 +295,9 @@ test('a proxy without a stats page is listed as a container but not as a member'
   const proxy = member('shop', 'proxy', { argv: ['haproxy', '-f', '/haproxy.cfg'] });
   const cfg = (stats: string) =>
     engineWith({ '/haproxy.cfg': `listen db\n  bind :5000\n  server a 10.0.0.1:5432\n${stats}` });
-  const shut = await discover(cfg(''), [member('shop', 'cache'), proxy], { project: null });
-  expect(shut.topology.members.map(({ name }) => name)).toEqual(['cache']);
-  expect(shut.topology.containers.map(({ role }) => role)).toEqual(['redis', 'haproxy']);
+  const withoutStats = await discover(cfg(''), [member('shop', 'cache'), proxy], { project: null });
+  expect(withoutStats.topology.members.map(({ name }) => name)).toEqual(['cache']);
+  expect(withoutStats.topology.containers.map(({ role }) => role)).toEqual(['redis', 'haproxy']);
   const open = await discover(cfg('listen s\n  bind :7000\n  stats enable'), [member('shop', 'cache'), proxy], {
     project: null,
   });

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { etcdService, foreignStack, patroniFile, wellReport } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStack, patroniFile, waitForHealthyReport } from '../../helpers/foreign-stack.ts';
 import { eventually, status } from '../../helpers/stack.ts';
 
 // Third-party stacks, each with a quirk that makes discovery difficult.
@@ -16,7 +16,7 @@ services:${etcdService}
     command: [sh, -c, "export PATRONI_RESTAPI_LISTEN=0.0.0.0:8018; exec patroni /patroni.yml"]`,
     'patroni.yml': patroniFile(),
   });
-  const { patroni } = await wellReport('foreign-ports');
+  const { patroni } = await waitForHealthyReport('foreign-ports');
   expect(patroni).toMatchObject({ leader: 'db', writable: true });
 });
 
@@ -35,7 +35,7 @@ services:${main}
     image: paws-top/redis
     command: redis-server --protected-mode no --replicaof main 6379 --masterauth ${key}`,
   });
-  expect((await wellReport('foreign-masterauth')).redis).toMatchObject({ master: 'main' });
+  expect((await waitForHealthyReport('foreign-masterauth')).redis).toMatchObject({ master: 'main' });
 });
 
 test('a Redis master that rejects paws-top but serves its replica is degraded, not down', async () => {
@@ -90,7 +90,7 @@ secrets: { key: { file: ./key } }`,
     'template.conf': 'requirepass KEY\nport 6390\nport 6379\n',
     key: `${key}\n`,
   });
-  expect((await wellReport('foreign-secrets')).redis).toMatchObject({
+  expect((await waitForHealthyReport('foreign-secrets')).redis).toMatchObject({
     master: 'first',
     members: [{ reading: 'ok' }, { reading: 'ok', link: 'up' }],
   });
@@ -101,7 +101,7 @@ test('discovers an etcd with a separate HTTP port', async () => {
     'compose.yaml': `
 services:${etcdService} --listen-client-http-urls http://0.0.0.0:2381`,
   });
-  expect((await wellReport('foreign-grpc')).etcd).toMatchObject({ leader: 'etcd' });
+  expect((await waitForHealthyReport('foreign-grpc')).etcd).toMatchObject({ leader: 'etcd' });
 });
 
 test('discovers a renamed Patroni executable from its member key in etcd', async () => {
@@ -141,6 +141,6 @@ services:${etcdService}
     'patroni.yml': patroniFile({ name: 'db1', port: 5431, restapi: ', listen: "0.0.0.0:8001"' }),
     'entrypoint.sh': 'while :; do patroni /patroni.yml; sleep 1; done',
   });
-  const { patroni } = await wellReport('student-app-test');
+  const { patroni } = await waitForHealthyReport('student-app-test');
   expect(patroni).toMatchObject({ leader: 'db1', writable: true, members: [{ name: 'db1' }] });
 });

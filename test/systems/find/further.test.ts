@@ -2,12 +2,12 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import type { System } from '../../../source/systems/system.ts';
 import { turnstile } from '../../drills/turnstile.ts';
 import { containerWith } from '../../engine/containers.ts';
-import { unseen } from './unseen.ts';
+import { undiscoverable } from './unseen.ts';
 
 /** Creates an additional system whose keywords and program are on the lists of known non-members. */
-const further = (program: string, port: number): System => ({
+const additionalSystem = (program: string, port: number): System => ({
   ...turnstile,
-  find: { ...unseen, runs: (command) => command.program === program, words: [program], ports: [port] },
+  find: { ...undiscoverable, runs: (command) => command.program === program, words: [program], ports: [port] },
 });
 
 const list = '../../../source/systems/systems.ts';
@@ -16,7 +16,10 @@ beforeAll(async () => {
   vi.resetModules();
   vi.doMock(list, async (original) => {
     const listed = await original<typeof import('../../../source/systems/systems.ts')>();
-    return { ...listed, systems: { ...listed.systems, haproxy: further('haproxy', 8404), app: further('app', 9999) } };
+    return {
+      ...listed,
+      systems: { ...listed.systems, haproxy: additionalSystem('haproxy', 8404), app: additionalSystem('app', 9999) },
+    };
   });
   ({ recognise } = await import('../../../source/systems/find/recognise.ts'));
 });

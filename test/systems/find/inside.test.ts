@@ -16,9 +16,9 @@ const supervised = (rest: Partial<ContainerDetails['container']> = {}): Containe
 const runningRedis = async () => {
   const engine = await fakeEngine([]).connect();
   engine.processes = vi.fn(async () => [{ owner: '0:0', argv: ['redis-server', '*:6379'] }]);
-  const look = async (one: ContainerDetails) =>
+  const discover = async (one: ContainerDetails) =>
     (await survey(engine, [one], { project: 'paws' })).topology.members.map(({ name }) => name);
-  return { engine, look };
+  return { engine, look: discover };
 };
 
 test.each(['exited', 'paused'] as const)(
@@ -62,20 +62,25 @@ test('remembers a member discovered from its etcd key when etcd is no longer ava
   await once(etcd, 'listening');
   const ports = [{ port: 2379, hostIp: '127.0.0.1', hostPort: (etcd.address() as AddressInfo).port }];
   const store = { ...details('store'), argv: ['etcd'], ports };
-  const silent = (id: string, state?: 'exited') => {
+  const opaqueContainer = (id: string, state?: 'exited') => {
     const base = details(id, state);
     const container = { ...base.container, image: 'shop/db', startedAt: state === undefined ? 1_000 : null };
     return { ...base, argv: ['/srv/boot'], container };
   };
   const engine = await fakeEngine([]).connect();
-  const look = async (...all: ContainerDetails[]) =>
+  const discover = async (...all: ContainerDetails[]) =>
     (await survey(engine, all, { project: 'paws' })).topology.members.map(({ name, cluster }) => [name, cluster]);
   const members = [
     ['pg-a', 'a'],
     ['pg-b', 'b'],
   ];
-  expect(await look(store, silent('pg-a'), silent('pg-b'), silent('web'))).toEqual([['store', undefined], ...members]);
-  expect(await look(silent('pg-a', 'exited'), silent('pg-b'), silent('web'))).toEqual(members);
+  expect(await discover(store, opaqueContainer('pg-a'), opaqueContainer('pg-b'), opaqueContainer('web'))).toEqual([
+    ['store', undefined],
+    ...members,
+  ]);
+  expect(await discover(opaqueContainer('pg-a', 'exited'), opaqueContainer('pg-b'), opaqueContainer('web'))).toEqual(
+    members,
+  );
 });
 
 test('identifies a container that crashes at startup by its image', async () => {

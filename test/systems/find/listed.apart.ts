@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { runCli } from '../../helpers/cli.ts';
-import { lastingStack } from '../../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
 
 // Members known only by address: paws-top is given no container engine and cannot find one.
@@ -10,7 +10,7 @@ import { docker } from '../../helpers/stack.ts';
 const project = 'listed';
 const database = (name: string) =>
   `${name}: { <<: *pg, environment: { PATRONI_NAME: ${name}, PATRONI_RESTAPI_CONNECT_ADDRESS: "${name}:8008", PATRONI_POSTGRESQL_CONNECT_ADDRESS: "${name}:5432" } }`;
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 x-pg: &pg
   image: paws-top/patroni
@@ -45,7 +45,7 @@ async function addressOf(service: string): Promise<string> {
 
 const env = { DOCKER_HOST: 'unix:///nowhere/docker.sock', BOSS: 'hidden1', CACHE: 'hidden3' };
 const fileIn = async () => join(await stack.folder(), 'members.yaml');
-const run = async (...words: string[]) => runCli([...words, '--config', await fileIn()], { env });
+const run = async (...args: string[]) => runCli([...args, '--config', await fileIn()], { env });
 
 test('monitors the members listed in a config file and measures a switchover', async () => {
   const [etcd, pg1, pg2, cache] = await Promise.all(['etcd', 'pg1', 'pg2', 'cache'].map(addressOf));

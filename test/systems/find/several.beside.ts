@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { lastingStack } from '../../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 
-const stack = lastingStack('in-one', {
+const stack = foreignStackForFile('in-one', {
   'compose.yaml': `
 x-node: &node
   image: paws-top/redis

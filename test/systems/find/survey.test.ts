@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { fileFor } from '../../../source/commands/stack/init.ts';
+import { buildProjectFile } from '../../../source/commands/stack/init.ts';
 import type { ContainerDetails } from '../../../source/engine/types.ts';
 import { survey } from '../../../source/systems/find/survey.ts';
 import { details, fakeEngine } from '../../helpers/fake-engine.ts';
@@ -32,7 +32,7 @@ function container(
   const from = { 'com.docker.compose.project.config_files': join(folder, 'compose.yaml') };
   return { ...base, argv, labels: { ...number, ...from, ...labels }, container: { ...base.container, image } };
 }
-const look = async (...found: ContainerDetails[]) => {
+const discover = async (...found: ContainerDetails[]) => {
   const engine = await fakeEngine(found).connect();
   return (await survey(engine, found, { project: null })).topology;
 };
@@ -41,12 +41,12 @@ const cache = () => container('cache', 'redis', ['redis-server']);
 const copy = () => container('copy', 'redis', ['redis-server', '--replicaof', 'cache', '6379']);
 
 test('the active profile is the smallest one that includes all existing containers', async () => {
-  expect((await look(store(), cache())).profile).toBe('small');
-  expect((await look(store(), cache(), copy())).profile).toBe('large');
+  expect((await discover(store(), cache())).profile).toBe('small');
+  expect((await discover(store(), cache(), copy())).profile).toBe('large');
 });
 
 test('a member of the active profile without a container is reported as missing', async () => {
-  const { profile, containers, members } = await look(store(), copy());
+  const { profile, containers, members } = await discover(store(), copy());
   expect(profile).toBe('large');
   expect(containers.find(({ service }) => service === 'cache')).toMatchObject({ state: 'missing', role: 'redis' });
   expect(members.map(({ name }) => name)).toEqual(['store', 'cache', 'copy']);
@@ -54,7 +54,7 @@ test('a member of the active profile without a container is reported as missing'
 
 test('expects only the existing containers if the compose file cannot be read', async () => {
   const elsewhere = { 'com.docker.compose.project.config_files': '/another/machine/compose.yaml' };
-  const { profile, members } = await look(store(elsewhere));
+  const { profile, members } = await discover(store(elsewhere));
   expect(profile).toBeNull();
   expect(members.map(({ name }) => name)).toEqual(['store']);
 });
@@ -63,7 +63,7 @@ test('the project config file overrides auto-discovery', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   const odd = container('odd', 'shop/odd', ['run-it'], inFolder);
   const other = container('other', 'redis', ['redis-server'], inFolder);
-  expect((await look(odd, other)).members.map(({ name }) => name)).toEqual(['other']);
+  expect((await discover(odd, other)).members.map(({ name }) => name)).toEqual(['other']);
   writeFileSync(
     join(folder, '.paws-top.yaml'),
     `services:
@@ -88,20 +88,20 @@ test('configuring one system of a container keeps the other discovered systems',
     { owner: '0:0', argv: ['etcd'] },
     { owner: '0:0', argv: ['patroni', '/srv/patroni.yml'] },
   ];
-  const ways = async () =>
+  const endpoints = async () =>
     (await survey(engine, [node], { project: null })).access.map(
       ({ member, endpoint }) => `${member.system} ${endpoint?.port}`,
     );
-  expect(await ways()).toEqual(['etcd 2379', 'patroni 8008']);
+  expect(await endpoints()).toEqual(['etcd 2379', 'patroni 8008']);
   writeFileSync(join(folder, '.paws-top.yaml'), 'services: { node: { system: patroni, port: 8009 } }');
-  expect(await ways()).toEqual(['etcd 2379', 'patroni 8009']);
+  expect(await endpoints()).toEqual(['etcd 2379', 'patroni 8009']);
 });
 
 test('a service without a container gets its system from the config file', async () => {
   writeFileSync(join(folder, 'compose.yaml'), 'services: { odd: { image: shop/odd }, cache: { image: redis } }');
   writeFileSync(join(folder, '.paws-top.yaml'), 'services: { odd: etcd }');
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
-  const { members } = await look(container('cache', 'redis', ['redis-server'], inFolder));
+  const { members } = await discover(container('cache', 'redis', ['redis-server'], inFolder));
   expect(members.map(({ system, name }) => `${system} ${name}`)).toEqual(['etcd odd', 'redis cache']);
 });
 
@@ -109,25 +109,25 @@ test('init writes its file next to the compose file, and that file does not chan
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   const shop = container('shop', 'shop', ['node', 'shop.js'], { ...inFolder, 'paws-top.system': 'backend' });
   const all = [shop, container('web', 'nginx', ['nginx'], inFolder), container('cache', 'redis', ['run-it'], inFolder)];
-  const before = await look(...all);
-  const { path, text } = fileFor(before, all);
+  const before = await discover(...all);
+  const { path, text } = buildProjectFile(before, all);
   expect(path).toBe(join(folder, '.paws-top.yaml'));
   writeFileSync(path, text);
-  expect(await look(...all)).toEqual(before);
+  expect(await discover(...all)).toEqual(before);
   expect(before.containers.map(({ role }) => role)).toEqual(['redis', 'backend', 'etcd', null]);
 });
 
 test('a member that is both listed by address and found as a container appears once', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
   writeFileSync(join(folder, '.paws-top.yaml'), 'redis: { members: { cache: "10.0.0.1", far: "10.0.0.2" } }');
-  const { members } = await look(container('cache', 'redis', ['redis-server'], inFolder));
+  const { members } = await discover(container('cache', 'redis', ['redis-server'], inFolder));
   expect(members.filter(({ system }) => system === 'redis').map(({ name }) => name)).toEqual(['cache', 'far']);
 });
 
 test('the config file can mark a service as a backend and may end in .yml', async () => {
   const shop = container('shop', 'shop', ['node', 'shop.js'], { 'com.docker.compose.project.working_dir': folder });
   writeFileSync(join(folder, '.paws-top.yml'), 'services: { shop: backend }');
-  const { containers } = await look(shop, cache());
+  const { containers } = await discover(shop, cache());
   expect(containers.find(({ service }) => service === 'shop')?.role).toBe('backend');
 });
 
@@ -136,9 +136,9 @@ test.each([
   ['redis: { password: x }', /"redis.members" is missing/],
   ['redis: { members: [a], password: $NO_SUCH_VARIABLE }', /"redis.password" names a variable that is not set/],
   ['- a list', /line 1: the file must be a mapping/],
-])('rejects the config %s with a clear error', async (text, why) => {
+])('rejects the config %s with a clear error', async (text, message) => {
   writeFileSync(join(folder, '.paws-top.yaml'), text);
-  await expect(look(store({ 'com.docker.compose.project.working_dir': folder }))).rejects.toThrow(why);
+  await expect(discover(store({ 'com.docker.compose.project.working_dir': folder }))).rejects.toThrow(message);
 });
 
 test('ignores the config file of a project that is not being monitored', async () => {

@@ -1,7 +1,7 @@
-import type { Finding } from '../../../source/systems/find/finding.ts';
+import type { Discovery } from '../../../source/systems/find/finding.ts';
 
 /** Discovery rules that match no container. */
-export const unseen: Finding = {
+export const undiscoverable: Discovery = {
   runs: () => false,
   words: [],
   file: async () => null,

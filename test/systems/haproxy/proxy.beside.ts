@@ -5,9 +5,9 @@ import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { haproxyFinding } from '../../../source/systems/haproxy/find.ts';
+import { haproxyDiscovery } from '../../../source/systems/haproxy/find.ts';
 import { freePort } from '../../helpers/programs.ts';
-import { operate } from '../../helpers/proxy-actions.ts';
+import { createProxyOperator } from '../../helpers/proxy-actions.ts';
 import { startHaproxy } from '../../helpers/proxy-servers.ts';
 import { accessTo } from '../fake-server.ts';
 
@@ -21,7 +21,7 @@ const list = (path: string) => readdir(path).catch(() => []);
 /** Like the engine, returns the first file when asked to read a directory. */
 const readFirst = async (path: string) => readFile(join(path, (await list(path))[0] ?? ''), 'utf8').catch(() => null);
 const read = Object.assign(readFirst, { list });
-const poll = <T>(ask: () => T) => expect.poll(ask, { timeout: 15_000 });
+const poll = <T>(getValue: () => T) => expect.poll(getValue, { timeout: 15_000 });
 
 /** A stand-in for Patroni's REST API. */
 async function member(leads: boolean) {
@@ -66,15 +66,26 @@ frontend admin from web
   };
   const server = await startHaproxy(files, statsPort);
   onTestFinished(() => server.stop());
-  const doorOf = async (args: readonly string[]) =>
-    haproxyFinding.door({ args, env: {}, file: await haproxyFinding.file({ args, env: {} }, read) });
-  const door = await doorOf(server.args);
-  if (door?.port == null) throw new Error('no statistics page was found');
-  const operator = operate(accessTo(door.port, 'haproxy', { ...door, postgres: null }));
+  const listenConfigOf = async (args: readonly string[]) =>
+    haproxyDiscovery.door({ args, env: {}, file: await haproxyDiscovery.file({ args, env: {} }, read) });
+  const listenConfig = await listenConfigOf(server.args);
+  if (listenConfig?.port == null) throw new Error('no statistics page was found');
+  const operator = createProxyOperator(accessTo(listenConfig.port, 'haproxy', { ...listenConfig, postgres: null }));
   const row = async () => (await operator.look()).report.haproxy?.members[0];
   const receivers = async () => (await row())?.routes[0]?.to;
   await poll(receivers).toEqual(['patroni1']);
-  return { ...operator, server, files, one, two, door, doorOf, writesPort, row, receivers };
+  return {
+    ...operator,
+    server,
+    files,
+    one,
+    two,
+    door: listenConfig,
+    doorOf: listenConfigOf,
+    writesPort,
+    row,
+    receivers,
+  };
 }
 
 test('reads a configuration from several files or from a directory', async () => {

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { withinDeadline } from '../../../source/systems/kit/deadline.ts';
+import { withMemberTimeout } from '../../../source/systems/kit/deadline.ts';
 
-const deadlineMs = 250;
+const timeoutMs = 250;
 
 /** Resolves with a greeting received over a real socket. Never resolves if `greets` is false. */
-async function greeted(greets: boolean): Promise<string> {
+async function receiveGreeting(greets: boolean): Promise<string> {
   const server = createServer((socket) => void (greets && socket.end('hello')));
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -25,16 +25,16 @@ function keepBusy(ms: number): void {
 }
 
 test('time during which the event loop is blocked does not count towards the timeout', async () => {
-  const answer = withinDeadline(greeted(true), deadlineMs, 'etcd1');
-  keepBusy(4 * deadlineMs);
+  const answer = withMemberTimeout(receiveGreeting(true), timeoutMs, 'etcd1');
+  keepBusy(4 * timeoutMs);
   expect(await answer).toBe('hello');
 });
 
 test('an unresponsive member times out with an error that names it', async () => {
   const startedAt = performance.now();
-  await expect(withinDeadline(greeted(false), deadlineMs, 'etcd1')).rejects.toMatchObject({
+  await expect(withMemberTimeout(receiveGreeting(false), timeoutMs, 'etcd1')).rejects.toMatchObject({
     kind: 'timeout',
     message: 'etcd1 did not answer within 0.3 s',
   });
-  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(deadlineMs - 5);
+  expect(performance.now() - startedAt).toBeGreaterThanOrEqual(timeoutMs - 5);
 });

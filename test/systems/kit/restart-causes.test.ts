@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { causeOf, restartCauses } from '../../../source/systems/kit/restart-causes.ts';
+import { findRestartCause, restartCauses } from '../../../source/systems/kit/restart-causes.ts';
 
-type Said = readonly [known: 'seen' | 'source', cause: RegExp, ...lines: string[]];
+type LogSample = readonly [known: 'seen' | 'source', cause: RegExp, ...lines: string[]];
 
 /** Last log lines of crashing containers. `seen` ones were reproduced; `source` ones come from the source code. */
-const said: readonly Said[] = [
+const samples: readonly LogSample[] = [
   ['seen', /cannot resolve/, '*** FATAL CONFIG FILE ERROR (Redis 8.0.2) ***', "Can't resolve instance hostname."],
   ['seen', /cannot resolve/, "1:X 24 Nov 2026 00:55:27.269 # Failed to resolve hostname 'nosuchhost'"],
   [
@@ -67,16 +67,19 @@ const said: readonly Said[] = [
   ['source', /memory that it needs/, 'FATAL:  could not map anonymous shared memory: Cannot allocate memory'],
 ];
 
-test.each(said.map(([known, cause, ...lines]) => ({ known, cause, lines })))('$known: $lines', ({ cause, lines }) => {
-  expect(causeOf(['something before it', ...lines])?.cause).toMatch(cause);
-});
+test.each(samples.map(([known, cause, ...lines]) => ({ known, cause, lines })))(
+  '$known: $lines',
+  ({ cause, lines }) => {
+    expect(findRestartCause(['something before it', ...lines])?.cause).toMatch(cause);
+  },
+);
 
 test('the samples cover every known cause', () => {
-  const found = new Set(said.map(([, , ...lines]) => causeOf(lines)?.mend));
+  const found = new Set(samples.map(([, , ...lines]) => findRestartCause(lines)?.mend));
   expect(restartCauses.map(({ mend }) => mend).filter((mend) => !found.has(mend))).toEqual([]);
 });
 
 test('returns null for log lines that match no known cause', () => {
-  expect(causeOf(['1:C * Configuration loaded', '1:M * Server initialized'])).toBeNull();
-  expect(causeOf([])).toBeNull();
+  expect(findRestartCause(['1:C * Configuration loaded', '1:M * Server initialized'])).toBeNull();
+  expect(findRestartCause([])).toBeNull();
 });

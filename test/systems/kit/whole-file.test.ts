@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { wayTo, writeWhole } from '../../../source/systems/kit/whole-file.ts';
+import { checkOutputPath, writeFileAtomically } from '../../../source/systems/kit/whole-file.ts';
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'paws-whole-'));
@@ -12,7 +12,7 @@ function folder(): string {
 
 test('the file appears only once it is complete, and only its owner can read it', async () => {
   const path = join(folder(), 'x.sql');
-  const result = await writeWhole(path, async (file) => {
+  const result = await writeFileAtomically(path, async (file) => {
     file.write('half');
     expect(existsSync(path)).toBe(false);
     file.write(', whole');
@@ -27,7 +27,7 @@ test('a failed write leaves no partial file and keeps the existing file unchange
   const dir = folder();
   const path = join(dir, 'x.sql');
   writeFileSync(path, 'before');
-  const failing = writeWhole(path, async (file) => {
+  const failing = writeFileAtomically(path, async (file) => {
     file.write('half');
     throw new Error('lost');
   });
@@ -38,10 +38,10 @@ test('a failed write leaves no partial file and keeps the existing file unchange
 
 test('a second concurrent write is rejected and does not disturb the first', async () => {
   const path = join(folder(), 'x.sql');
-  await writeWhole(path, async (file) => {
-    const second = writeWhole(path, async () => expect.fail('it was let in'));
+  await writeFileAtomically(path, async (file) => {
+    const second = writeFileAtomically(path, async () => expect.fail('it was let in'));
     await expect(second).rejects.toMatchObject({ kind: 'precondition', message: expect.stringContaining('.part') });
-    expect((await wayTo(path)).obstacle).toContain('remove it first');
+    expect((await checkOutputPath(path)).obstacle).toContain('remove it first');
     file.write('first');
   });
   expect(readFileSync(path, 'utf8')).toBe('first');
@@ -50,10 +50,13 @@ test('a second concurrent write is rejected and does not disturb the first', asy
 test('an unwritable path is reported by the advance check and by the write', async () => {
   const dir = folder();
   writeFileSync(join(dir, 'file'), '');
-  expect(await wayTo(join(dir, 'none', 'x'))).toEqual({ exists: false, obstacle: `there is no folder ${dir}/none` });
-  expect(await wayTo(dir)).toEqual({ exists: true, obstacle: `${dir} is a folder` });
-  expect(await wayTo(join(dir, 'file'))).toEqual({ exists: true, obstacle: null });
-  const writing = writeWhole(join(dir, 'none', 'x'), async () => expect.fail('there is no folder'));
+  expect(await checkOutputPath(join(dir, 'none', 'x'))).toEqual({
+    exists: false,
+    obstacle: `there is no folder ${dir}/none`,
+  });
+  expect(await checkOutputPath(dir)).toEqual({ exists: true, obstacle: `${dir} is a folder` });
+  expect(await checkOutputPath(join(dir, 'file'))).toEqual({ exists: true, obstacle: null });
+  const writing = writeFileAtomically(join(dir, 'none', 'x'), async () => expect.fail('there is no folder'));
   await expect(writing).rejects.toMatchObject({
     kind: 'precondition',
     message: expect.stringContaining('no such folder'),

@@ -7,18 +7,18 @@ import { memberTarget } from '../../../source/systems/kit/actions/targets.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { patroniReinitialise } from '../../../source/systems/patroni/actions/reinitialise.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { buildOther, must } from '../../helpers/other-image.ts';
+import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
-import { withMeans } from '../../helpers/stack-means.ts';
-import { within } from '../../helpers/within.ts';
+import { withActionDependencies } from '../../helpers/stack-means.ts';
+import { expectWithinMs } from '../../helpers/within.ts';
 
 // Patroni 3.0.2 reports neither its name nor its streaming state. The results must match those for the newest version.
 
 const project = 'debian-12';
 const image = 'paws-test/patroni:debian-12';
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-debian-12-'));
-const compose = (...words: string[]) =>
-  must('docker', 'compose', '--project-name', project, '--project-directory', folder, ...words);
+const compose = (...args: string[]) =>
+  runOrThrow('docker', 'compose', '--project-name', project, '--project-directory', folder, ...args);
 
 const member = (name: string) => `
   ${name}:
@@ -54,14 +54,14 @@ postgresql:
 
 beforeAll(async () => {
   await ensureImages();
-  await buildOther(image, join(import.meta.dirname, 'debian-12.Dockerfile'));
+  await buildAlternativeImage(image, join(import.meta.dirname, 'debian-12.Dockerfile'));
   writeFileSync(join(folder, 'compose.yaml'), composeFile);
   writeFileSync(join(folder, 'patroni.yml'), patroniFile);
   await compose('up', '--detach');
 });
 afterAll(async () => {
   await compose('down', '--volumes', '--timeout', '0');
-  await must('docker', 'image', 'rm', image);
+  await runOrThrow('docker', 'image', 'rm', image);
   rmSync(folder, { recursive: true });
 });
 
@@ -82,7 +82,7 @@ test('the cluster is healthy, its replica streams, and it tolerates one failure'
 test('a reinitialised replica is reported as streaming again', async () => {
   const { leader } = await healthy();
   const name = leader === 'db1' ? 'db2' : 'db1';
-  const result = await withMeans(async (means) => {
+  const result = await withActionDependencies(async (means) => {
     const seen = await means.until(({ report }) => report.verdict.level === 'ok', { deadlineMs: 30_000, what: 'ok' });
     const given = { targets: [memberTarget('patroni', name, seen)], input: '', seen, means };
     return patroniReinitialise.run({ ...given, choice: 'go', say: () => {}, signal: AbortSignal.timeout(90_000) });
@@ -93,7 +93,7 @@ test('a reinitialised replica is reported as streaming again', async () => {
 test.each([
   ['patroni-switchover', 10_000],
   ['patroni-leader-kill', 40_000],
-])('%s passes, with no write lost', async (id, mostMs) => {
+])('%s passes, with no write lost', async (id, maxOutageMs) => {
   const { leader } = await healthy();
   const { stdout, stderr } = await runCli(['drill', id, '--yes', '--json', '--project', project], {
     timeoutMs: 110_000,
@@ -102,6 +102,6 @@ test.each([
   const { verdict, why, systems } = JSON.parse(stdout) as DrillReport;
   expect({ verdict, why }).toMatchObject({ verdict: 'passed' });
   expect(systems[0]?.writes).toMatchObject({ lost: 0 });
-  within(systems[0]?.outageMs ?? Number.POSITIVE_INFINITY, mostMs);
+  expectWithinMs(systems[0]?.outageMs ?? Number.POSITIVE_INFINITY, maxOutageMs);
   expect((await healthy()).leader).not.toBe(leader);
 });

@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { cleanLedger, openLedger, openLedgerThrough } from '../../../source/drills/ledgers.ts';
+import { cleanLedger, openLedger, openLedgerThroughProxy } from '../../../source/drills/ledgers.ts';
 import type { Access, Engine } from '../../../source/engine/types.ts';
-import { prove } from '../../../source/heartbeat/proof.ts';
-import { openPostgresLine } from '../../../source/systems/patroni/heartbeat.ts';
+import { sendTestWrite } from '../../../source/heartbeat/proof.ts';
+import { openPostgresHeartbeat } from '../../../source/systems/patroni/heartbeat.ts';
 import { systems } from '../../../source/systems/systems.ts';
 import { markersSql } from '../../helpers/markers.ts';
 import { type PostgresServer, postgresBin, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
@@ -43,10 +43,10 @@ async function writeLedger(run: string, access = accessAs()) {
 }
 
 async function openHeartbeat(name: string, access = accessAs()) {
-  const line = openPostgresLine(access, name);
-  onTestFinished(() => line.close());
-  await line.check();
-  return line;
+  const connection = openPostgresHeartbeat(access, name);
+  onTestFinished(() => connection.close());
+  await connection.check();
+  return connection;
 }
 
 async function configure(setting: string, value: string) {
@@ -83,7 +83,7 @@ test('test writes reach no subscriber, no change stream and no event trigger', a
   await heartbeat.sweep(async () => true);
   expect(await heartbeat.write(3)).toEqual({ outcome: 'acked', before: 1_800_000_000_000 });
   await heartbeat.remove();
-  expect(await prove(access)).toMatchObject({ since: null });
+  expect(await sendTestWrite(access)).toMatchObject({ since: null });
   const ledger = await writeLedger('quiet', access);
   expect(await ledger.read('patroni1')).toEqual(new Set(ledger.attempts().map(({ id }) => id)));
   await ledger.clean();
@@ -107,8 +107,8 @@ test('test writes wait for the synchronous standby, and a hanging write is not s
   const reset = await configure('synchronous_standby_names', 'absent');
   const waiting = async () => (await server.query("select from pg_stat_activity where wait_event = 'SyncRep'")).length;
   const beat = heartbeat.write(2);
-  expect(await prove(accessAs())).toMatchObject({ since: expect.any(Number) });
-  const second = prove(accessAs());
+  expect(await sendTestWrite(accessAs())).toMatchObject({ since: expect.any(Number) });
+  const second = sendTestWrite(accessAs());
   expect(await waiting()).toBe(2);
   await reset();
   expect(await second).toMatchObject({ since: null });
@@ -124,7 +124,7 @@ test('nothing is written where transactions are read-only by default', async () 
   const refused = { outcome: 'failed', readOnly: true };
   await expect.poll(() => existing.check()).toBe(false);
   expect([await existing.write(2), await fresh.write(2)]).toMatchObject([refused, refused]);
-  expect(await prove(accessAs())).toMatchObject({ since: expect.any(Number) });
+  expect(await sendTestWrite(accessAs())).toMatchObject({ since: expect.any(Number) });
   expect(await server.query(markersSql('heartbeat'))).toEqual([{ split_part: '0000000000000001' }]);
   await reset();
   await expect.poll(() => existing.check()).toBe(true);
@@ -172,7 +172,7 @@ test('writes through a proxy are read back and cleaned up in the database that t
   Object.assign(systems, { proxy: { writes: { through: 'patroni', ways: async () => [through] } } });
   onTestFinished(() => void Reflect.deleteProperty(systems, 'proxy'));
   const engine = { list: async () => [] } as unknown as Engine;
-  const ledger = await openLedgerThrough('proxy', { ...ledgerOptions('r', [accessAs()]), engine });
+  const ledger = await openLedgerThroughProxy('proxy', { ...ledgerOptions('r', [accessAs()]), engine });
   onTestFinished(() => ledger?.close());
   expect(ledger?.database).toBe('pooled');
   ledger?.start();

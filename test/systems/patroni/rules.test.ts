@@ -3,21 +3,21 @@ import { report } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 
 /** Removes Patroni's settings, so that everything must be inferred from the members' status. */
-const unset = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
-  h.claiming('patroni', name, () => ({ settings: null })),
+const withoutSettings = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
+  h.withMemberStatus('patroni', name, () => ({ settings: null })),
 );
-const of = (shape: Partial<h.Shape>, ...modifiers: h.Modifier[]) =>
-  report(h.having(h.healthySnapshot({}, shape), ...unset, ...modifiers));
-const assess = (...modifiers: h.Modifier[]) => of({}, ...modifiers);
+const assessShape = (shape: Partial<h.StackShape>, ...modifiers: h.Modifier[]) =>
+  report(h.having(h.healthySnapshot({}, shape), ...withoutSettings, ...modifiers));
+const assess = (...modifiers: h.Modifier[]) => assessShape({}, ...modifiers);
 const texts = (result: ReturnType<typeof report>) =>
   result.verdict.reasons.filter((reason) => reason.system === 'patroni').map((reason) => reason.text);
 const all = ['patroni1', 'patroni2', 'patroni3'];
 /** The status that other members report after `name` was promoted. */
-const promoted = (name: string) => (claim: import('../../../source/base/usage.ts').PatroniClaim) => ({
+const promoted = (name: string) => (status: import('../../../source/base/usage.ts').PatroniProbeResult) => ({
   timeline: 8,
-  cluster: claim.cluster && {
-    ...claim.cluster,
-    members: claim.cluster.members.map((row) => ({
+  cluster: status.cluster && {
+    ...status.cluster,
+    members: status.cluster.members.map((row) => ({
       ...row,
       timeline: 8,
       role: row.name === name ? 'leader' : 'replica',
@@ -45,22 +45,24 @@ test('a healthy cluster is writable through its leader and tolerates one failure
 });
 
 test("treats Patroni 3's master role like Patroni 4's primary", () => {
-  expect(of({ patroniVersion: '3.3.1' }).patroni).toEqual(assess().patroni);
+  expect(assessShape({ patroniVersion: '3.3.1' }).patroni).toEqual(assess().patroni);
 });
 
 test("before Patroni 3.0.4, the leader's streams determine which replicas are streaming", () => {
   const old = { patroniVersion: '3.0.2' };
-  const silent = all.map((name) => h.claiming('patroni', name, () => ({ replicationState: null })));
-  expect(of(old, ...silent).patroni).toEqual(assess().patroni);
-  const without = h.claiming('patroni', 'patroni2', ({ streams }) => ({
+  const silent = all.map((name) => h.withMemberStatus('patroni', name, () => ({ replicationState: null })));
+  expect(assessShape(old, ...silent).patroni).toEqual(assess().patroni);
+  const without = h.withMemberStatus('patroni', 'patroni2', ({ streams }) => ({
     streams: streams.filter(({ name }) => name !== 'patroni3'),
   }));
-  expect(texts(of(old, ...silent, without))).toEqual(['patroni3 (replica) is not streaming: its state is running']);
+  expect(texts(assessShape(old, ...silent, without))).toEqual([
+    'patroni3 (replica) is not streaming: its state is running',
+  ]);
 });
 
 /** Makes a replica lag behind the others in received WAL. */
-const lacking = (name: string, bytes: number) =>
-  h.claiming('patroni', name, ({ receivedLsn, replayedLsn, cluster }) => ({
+const lagging = (name: string, bytes: number) =>
+  h.withMemberStatus('patroni', name, ({ receivedLsn, replayedLsn, cluster }) => ({
     receivedLsn: (receivedLsn ?? 0) - bytes,
     replayedLsn: (replayedLsn ?? 0) - bytes,
     cluster: cluster && {
@@ -68,7 +70,7 @@ const lacking = (name: string, bytes: number) =>
       members: cluster.members.map((row) => (row.name === name ? { ...row, lagBytes: bytes } : row)),
     },
   }));
-const applied2MLess = h.postgres('patroni2', {
+const replayLag2MiB = h.postgres('patroni2', {
   replication: [
     {
       name: 'patroni3',
@@ -82,7 +84,7 @@ const applied2MLess = h.postgres('patroni2', {
 });
 
 describe('tolerance', () => {
-  const table: [string, Partial<h.Shape>, h.Modifier[], number, string | null][] = [
+  const table: [string, Partial<h.StackShape>, h.Modifier[], number, string | null][] = [
     ['one sync standby of three members', {}, [], 1, 'on'],
     ['two sync standbys', { syncStandbys: ['patroni1', 'patroni3'] }, [], 2, 'on'],
     ['asynchronous', { syncMode: 'off', syncStandbys: [] }, [], 2, 'off'],
@@ -100,21 +102,21 @@ describe('tolerance', () => {
     [
       'asynchronous, one may not lead',
       { syncMode: 'off', syncStandbys: [] },
-      [h.claiming('patroni', 'patroni3', () => ({ tags: { nofailover: true } }))],
+      [h.withMemberStatus('patroni', 'patroni3', () => ({ tags: { nofailover: true } }))],
       1,
       'off',
     ],
     [
       'asynchronous, one too far behind',
       { syncMode: 'off', syncStandbys: [] },
-      [applied2MLess, lacking('patroni3', 2 ** 21)],
+      [replayLag2MiB, lagging('patroni3', 2 ** 21)],
       1,
       'off',
     ],
     [
       'asynchronous, one that has all and applies it later',
       { syncMode: 'off', syncStandbys: [] },
-      [applied2MLess],
+      [replayLag2MiB],
       2,
       'off',
     ],
@@ -122,11 +124,11 @@ describe('tolerance', () => {
     ['one member only', { patroni: 1, patroniLeader: 'patroni1', syncStandbys: [] }, [], 0, null],
   ];
   test.each(table)('%s', (_, shape, modifiers, canLose, syncMode) => {
-    expect(of(shape, ...modifiers).patroni).toMatchObject({ canLose, syncMode });
+    expect(assessShape(shape, ...modifiers).patroni).toMatchObject({ canLose, syncMode });
   });
 
   test('a single member tolerates no failure but is still healthy', () => {
-    expect(of({ patroni: 1, patroniLeader: 'patroni1', syncStandbys: [] }).verdict).toEqual({
+    expect(assessShape({ patroni: 1, patroniLeader: 'patroni1', syncStandbys: [] }).verdict).toEqual({
       level: 'ok',
       reasons: [],
     });
@@ -210,7 +212,7 @@ describe('unresponsive members', () => {
   });
 
   test("is degraded but writable if the leader's REST API is unreachable and its Postgres accepts writes", () => {
-    const away: h.Modifier = (snapshot) => ({
+    const restUnreachable: h.Modifier = (snapshot) => ({
       ...snapshot,
       patroni:
         snapshot.patroni?.map((row) =>
@@ -219,7 +221,7 @@ describe('unresponsive members', () => {
             : row,
         ) ?? null,
     });
-    const result = assess(away);
+    const result = assess(restUnreachable);
     expect(result.patroni).toMatchObject({ verdict: 'degraded', leader: 'patroni2', writable: true });
     expect(texts(result)).toEqual(['patroni2 (leader) has not answered for 4 s, but its Postgres accepts writes']);
   });
@@ -227,7 +229,7 @@ describe('unresponsive members', () => {
   test('a dead former leader is no longer shown as leader once another member leads', () => {
     const result = assess(
       h.stopped('patroni2'),
-      ...['patroni1', 'patroni3'].map((name) => h.claiming('patroni', name, promoted('patroni1'))),
+      ...['patroni1', 'patroni3'].map((name) => h.withMemberStatus('patroni', name, promoted('patroni1'))),
     );
     expect(result.patroni?.leader).toBe('patroni1');
     expect(result.patroni?.members[1]).toMatchObject({ reading: 'absent', role: 'replica' });
@@ -300,7 +302,7 @@ describe('writability of the member that holds the leader key', () => {
   });
 
   test('a sync standby does not count if only its own outdated status names it as one', () => {
-    const late = h.claiming('patroni', 'patroni1', ({ cluster }) => ({
+    const late = h.withMemberStatus('patroni', 'patroni1', ({ cluster }) => ({
       cluster: cluster && {
         ...cluster,
         members: cluster.members.map((row) => ({ ...row, role: row.role === 'sync_standby' ? 'replica' : row.role })),
@@ -310,7 +312,10 @@ describe('writability of the member that holds the leader key', () => {
   });
 
   test('a frozen sync standby does not count as confirming, although the leader still lists it', () => {
-    const frozen = [h.containing('patroni1', { state: 'paused' }), h.postgres('patroni2', { waitingForSync: 3 })];
+    const frozen = [
+      h.withContainerFields('patroni1', { state: 'paused' }),
+      h.postgres('patroni2', { waitingForSync: 3 }),
+    ];
     expect(assess(...frozen).patroni?.writable).not.toBe(true);
   });
 
@@ -330,7 +335,7 @@ describe('writability of the member that holds the leader key', () => {
     const archive = { state: 'in archive recovery', tags: { nostream: true } };
     const leader = h.healthySnapshot().patroni?.find(({ name }) => name === 'patroni2')?.postgres.value;
     const replication = leader?.replication.filter(({ name }) => name !== 'patroni3') ?? [];
-    const follows = h.claiming('patroni', 'patroni3', () => archive);
+    const follows = h.withMemberStatus('patroni', 'patroni3', () => archive);
     expect(assess(follows, h.postgres('patroni2', { replication })).patroni?.verdict).toBe('ok');
   });
 
@@ -372,7 +377,9 @@ describe('writability of the member that holds the leader key', () => {
   test('without etcd, warns that the leader will step down unless failsafe mode is active', () => {
     const lost = [h.stopped('etcd1'), h.stopped('etcd2')];
     expect(texts(assess(...lost))[0]).toMatch(/^patroni2 \(leader\) cannot renew its lock.*gives up leadership/);
-    const failsafe = all.map((name) => h.claiming('patroni', name, () => ({ failsafe: true, clusterUnlocked: true })));
+    const failsafe = all.map((name) =>
+      h.withMemberStatus('patroni', name, () => ({ failsafe: true, clusterUnlocked: true })),
+    );
     const result = assess(...lost, ...failsafe);
     expect(result.patroni).toMatchObject({ leader: 'patroni2', writable: true, verdict: 'degraded' });
     expect(texts(result)[0]).toMatch(/failsafe mode keeps it primary$/);
@@ -380,36 +387,44 @@ describe('writability of the member that holds the leader key', () => {
 });
 
 describe('determining the leader', () => {
-  const blind = (name: string) => h.claiming('patroni', name, () => ({ cluster: null }));
+  const withoutClusterView = (name: string) => h.withMemberStatus('patroni', name, () => ({ cluster: null }));
 
   test('a member without a cluster view does not vote, unless it is the primary', () => {
-    for (const name of all) expect(assess(blind(name)).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2' });
-    expect(assess(blind('patroni1'), blind('patroni3')).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2' });
-    expect(assess(...all.map(blind)).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2', writable: true });
+    for (const name of all)
+      expect(assess(withoutClusterView(name)).patroni).toMatchObject({ verdict: 'ok', leader: 'patroni2' });
+    expect(assess(withoutClusterView('patroni1'), withoutClusterView('patroni3')).patroni).toMatchObject({
+      verdict: 'ok',
+      leader: 'patroni2',
+    });
+    expect(assess(...all.map(withoutClusterView)).patroni).toMatchObject({
+      verdict: 'ok',
+      leader: 'patroni2',
+      writable: true,
+    });
   });
 
   test("uses the leader's last status if it is briefly late and no responsive member has a cluster view", () => {
-    const result = assess(blind('patroni1'), blind('patroni3'), h.silent('patroni2', 2000));
+    const result = assess(withoutClusterView('patroni1'), withoutClusterView('patroni3'), h.silent('patroni2', 2000));
     expect(result.patroni).toMatchObject({ leader: 'patroni2', verdict: 'degraded' });
   });
 
   test('the leader is unknown, not absent, if one member is unresponsive and the others have no cluster view', () => {
-    const result = assess(blind('patroni1'), blind('patroni3'), h.silent('patroni2'));
+    const result = assess(withoutClusterView('patroni1'), withoutClusterView('patroni3'), h.silent('patroni2'));
     expect(result.patroni).toMatchObject({ leader: null, writable: null, verdict: 'unknown' });
     expect(texts(result)[0]).toBe('no Patroni member that answers sees the cluster, so who leads is unknown');
   });
 
   test('is down if no member has a cluster view and none is primary', () => {
-    const result = assess(blind('patroni1'), blind('patroni3'), h.stopped('patroni2'));
+    const result = assess(withoutClusterView('patroni1'), withoutClusterView('patroni3'), h.stopped('patroni2'));
     expect(result.patroni).toMatchObject({ leader: null, writable: false, verdict: 'down' });
     expect(texts(result)[0]).toBe('no leader: none of its members is primary, so nothing can be written');
   });
 
   test('a cluster view without a leader means that no member holds the key', () => {
     const empty = all.map((name) =>
-      h.claiming('patroni', name, (claim) => ({
+      h.withMemberStatus('patroni', name, (status) => ({
         role: 'replica',
-        cluster: claim.cluster && { ...claim.cluster, members: [] },
+        cluster: status.cluster && { ...status.cluster, members: [] },
       })),
     );
     expect(assess(...empty).patroni).toMatchObject({ leader: null, writable: false, verdict: 'down' });
@@ -418,12 +433,12 @@ describe('determining the leader', () => {
   test("a status from before another member's promotion does not count as split brain", () => {
     const split = h.having(
       h.healthySnapshot(),
-      h.claiming('patroni', 'patroni1', (claim) => ({
-        ...promoted('patroni1')(claim),
+      h.withMemberStatus('patroni', 'patroni1', (status) => ({
+        ...promoted('patroni1')(status),
         role: 'primary',
         state: 'running',
       })),
-      h.claiming('patroni', 'patroni3', promoted('patroni1')),
+      h.withMemberStatus('patroni', 'patroni3', promoted('patroni1')),
       h.postgres('patroni1', { inRecovery: false }),
     );
     const old = {
@@ -441,12 +456,12 @@ describe('determining the leader', () => {
 
   test('split brain: two members that accept writes make the cluster down, regardless of the leader key', () => {
     const result = assess(
-      h.claiming('patroni', 'patroni1', (claim) => ({
+      h.withMemberStatus('patroni', 'patroni1', (status) => ({
         role: 'primary',
         state: 'running',
-        ...promoted('patroni1')(claim),
+        ...promoted('patroni1')(status),
       })),
-      h.claiming('patroni', 'patroni3', promoted('patroni1')),
+      h.withMemberStatus('patroni', 'patroni3', promoted('patroni1')),
       h.postgres('patroni1', { inRecovery: false }),
     );
     expect(result.patroni).toMatchObject({ leader: 'patroni1', verdict: 'down', timeline: 8 });
@@ -454,7 +469,7 @@ describe('determining the leader', () => {
   });
 
   test('is degraded if two members report being primary but only one accepts writes', () => {
-    const result = assess(h.claiming('patroni', 'patroni3', () => ({ role: 'primary', state: 'running' })));
+    const result = assess(h.withMemberStatus('patroni', 'patroni3', () => ({ role: 'primary', state: 'running' })));
     expect(result.patroni).toMatchObject({ leader: 'patroni2', verdict: 'degraded' });
     expect(texts(result)).toContain('patroni2 and patroni3 both claim to be primary');
   });
@@ -462,17 +477,21 @@ describe('determining the leader', () => {
   test('on a tied vote, the primary on the higher timeline is the leader', () => {
     const result = assess(
       h.stopped('patroni3'),
-      h.claiming('patroni', 'patroni1', (claim) => ({ ...promoted('patroni1')(claim), role: 'primary', timeline: 8 })),
+      h.withMemberStatus('patroni', 'patroni1', (status) => ({
+        ...promoted('patroni1')(status),
+        role: 'primary',
+        timeline: 8,
+      })),
     );
     expect(result.patroni?.leader).toBe('patroni1');
   });
 
   test('a leader that is not a monitored container is shown by its Patroni name', () => {
     const elsewhere = all.map((name) =>
-      h.claiming('patroni', name, (claim) => ({
+      h.withMemberStatus('patroni', name, (status) => ({
         role: 'replica',
-        cluster: claim.cluster && {
-          ...claim.cluster,
+        cluster: status.cluster && {
+          ...status.cluster,
           members: [{ name: 'far', role: 'leader', state: 'running', host: '10.0.0.9', timeline: 7, lagBytes: null }],
         },
       })),
@@ -482,11 +501,11 @@ describe('determining the leader', () => {
 
   test("Patroni's own names are mapped to members by address", () => {
     const renamed = all.map((name) =>
-      h.claiming('patroni', name, (claim) => ({
+      h.withMemberStatus('patroni', name, (status) => ({
         name: `node-${name}`,
-        cluster: claim.cluster && {
-          ...claim.cluster,
-          members: claim.cluster.members.map((row) => ({ ...row, name: `node-${row.name}` })),
+        cluster: status.cluster && {
+          ...status.cluster,
+          members: status.cluster.members.map((row) => ({ ...row, name: `node-${row.name}` })),
         },
       })),
     );
@@ -498,12 +517,12 @@ describe('problems reported by the members', () => {
   const table: [string, h.Modifier, RegExp][] = [
     [
       'lower timeline',
-      h.claiming('patroni', 'patroni3', () => ({ timeline: 6 })),
+      h.withMemberStatus('patroni', 'patroni3', () => ({ timeline: 6 })),
       /^patroni3 \(replica\) is on timeline 6, the leader on 7/,
     ],
     [
       'not streaming',
-      h.claiming('patroni', 'patroni3', () => ({ state: 'creating replica', replicationState: null })),
+      h.withMemberStatus('patroni', 'patroni3', () => ({ state: 'creating replica', replicationState: null })),
       /^patroni3 \(replica\) is not streaming: its state is creating replica$/,
     ],
     [
@@ -513,12 +532,12 @@ describe('problems reported by the members', () => {
     ],
     [
       'paused',
-      h.claiming('patroni', 'patroni2', () => ({ paused: true })),
+      h.withMemberStatus('patroni', 'patroni2', () => ({ paused: true })),
       /^the cluster is paused: no automatic failover$/,
     ],
     [
       'unhealthy container',
-      h.containing('patroni3', { health: 'unhealthy' }),
+      h.withContainerFields('patroni3', { health: 'unhealthy' }),
       /^patroni3 \(replica\) answers, but its health check fails$/,
     ],
   ];
@@ -558,32 +577,32 @@ describe('problems reported by the members', () => {
   });
 
   test('a cluster in maintenance mode tolerates no failure', () => {
-    expect(assess(h.claiming('patroni', 'patroni2', () => ({ paused: true }))).patroni).toMatchObject({
+    expect(assess(h.withMemberStatus('patroni', 'patroni2', () => ({ paused: true }))).patroni).toMatchObject({
       paused: true,
       canLose: 0,
     });
   });
 
   test('a pending restart is shown on the row but does not affect the verdict', () => {
-    const result = assess(h.claiming('patroni', 'patroni3', () => ({ pendingRestart: true })));
+    const result = assess(h.withMemberStatus('patroni', 'patroni3', () => ({ pendingRestart: true })));
     expect(result.patroni?.members[2]?.pendingRestart).toBe(true);
     expect(result.verdict.level).toBe('ok');
   });
 
   test('a replica that an old Patroni reports as `running` counts as streaming if the leader lists its stream', () => {
     const old = ['patroni1', 'patroni3'].map((name) =>
-      h.claiming('patroni', name, () => ({ state: 'running', replicationState: null })),
+      h.withMemberStatus('patroni', name, () => ({ state: 'running', replicationState: null })),
     );
-    expect(of({ patroniVersion: '3.0.2' }, ...old).patroni).toMatchObject({ verdict: 'ok', canLose: 1 });
+    expect(assessShape({ patroniVersion: '3.0.2' }, ...old).patroni).toMatchObject({ verdict: 'ok', canLose: 1 });
   });
 
   test('a standby cluster is healthy although its leader accepts no writes', () => {
     const standby = [
-      h.claiming('patroni', 'patroni2', (claim) => ({
+      h.withMemberStatus('patroni', 'patroni2', (status) => ({
         role: 'standby_leader',
-        cluster: claim.cluster && {
-          ...claim.cluster,
-          members: claim.cluster.members.map((row) =>
+        cluster: status.cluster && {
+          ...status.cluster,
+          members: status.cluster.members.map((row) =>
             row.role === 'leader' ? { ...row, role: 'standby_leader' } : row,
           ),
         },
@@ -598,15 +617,15 @@ describe('problems reported by the members', () => {
 
 describe("Patroni's synchronous mode setting", () => {
   const set = (settings: import('../../../source/base/usage.ts').PatroniSettings) =>
-    ['patroni1', 'patroni2', 'patroni3'].map((name) => h.claiming('patroni', name, () => ({ settings })));
+    ['patroni1', 'patroni2', 'patroni3'].map((name) => h.withMemberStatus('patroni', name, () => ({ settings })));
   const on = h.patroniSettings;
   /** Replicas stream, but Patroni has not named a sync standby. */
   const unnamed = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
-    h.claiming('patroni', name, (claim) => ({
+    h.withMemberStatus('patroni', name, (status) => ({
       syncStandby: false,
-      cluster: claim.cluster && {
-        ...claim.cluster,
-        members: claim.cluster.members.map((row) => (row.role === 'sync_standby' ? { ...row, role: 'replica' } : row)),
+      cluster: status.cluster && {
+        ...status.cluster,
+        members: status.cluster.members.map((row) => (row.role === 'sync_standby' ? { ...row, role: 'replica' } : row)),
       },
     })),
   );
@@ -615,20 +634,20 @@ describe("Patroni's synchronous mode setting", () => {
     replication: (streams ?? []).map((stream) => ({ ...stream, syncState: 'async' })),
     synchronousStandbyNames: '',
   });
-  const look = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
+  const assessWith = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
 
   test.each([
     ['the key names one, as it does after a start, but Postgres waits for none', [unconfirmed]],
     ['Postgres waits for one, but the key does not name it yet', unnamed],
   ])('reports no sync standby yet if %s', (_, modifiers) => {
-    expect(look(...set(on), ...modifiers).verdict).toMatchObject({
+    expect(assessWith(...set(on), ...modifiers).verdict).toMatchObject({
       level: 'degraded',
       reasons: [{ text: expect.stringContaining('there is no sync standby yet') }],
     });
   });
 
   test('synchronous mode without a sync standby is degraded, and the reason explains the risk', () => {
-    const { verdict, patroni } = look(...set(on), ...unnamed, unconfirmed);
+    const { verdict, patroni } = assessWith(...set(on), ...unnamed, unconfirmed);
     expect(verdict).toMatchObject({
       level: 'degraded',
       reasons: [{ text: 'there is no sync standby yet: what is written now stands on the leader alone' }],
@@ -637,17 +656,17 @@ describe("Patroni's synchronous mode setting", () => {
   });
 
   test("uses the other members' settings if the leader's have not been read yet", () => {
-    const unread = h.claiming('patroni', 'patroni2', () => ({ settings: null }));
-    const { verdict, patroni } = look(...set(on), unread, ...unnamed, unconfirmed);
+    const unread = h.withMemberStatus('patroni', 'patroni2', () => ({ settings: null }));
+    const { verdict, patroni } = assessWith(...set(on), unread, ...unnamed, unconfirmed);
     expect(verdict.reasons).toMatchObject([{ text: expect.stringContaining('there is no sync standby yet') }]);
     expect(patroni?.syncMode).toBe('on');
   });
 
   test('is healthy with a sync standby, and also as a single member without one', () => {
-    expect(look(...set(on)).verdict).toEqual({ level: 'ok', reasons: [] });
+    expect(assessWith(...set(on)).verdict).toEqual({ level: 'ok', reasons: [] });
     const alone = h.having(
       h.healthySnapshot({ profile: 'minimal' }),
-      h.claiming('patroni', 'patroni1', () => ({ settings: on })),
+      h.withMemberStatus('patroni', 'patroni1', () => ({ settings: on })),
     );
     expect(report(alone).verdict.level).toBe('ok');
   });
@@ -655,17 +674,17 @@ describe("Patroni's synchronous mode setting", () => {
 
 describe('no failover candidate after the leader is lost', () => {
   const async = { syncMode: 'off', syncStandbys: [] } as const;
-  const nofailover = h.claiming('patroni', 'patroni3', () => ({ tags: { nofailover: true } }));
-  const far = lacking('patroni1', 48 * 2 ** 20);
+  const nofailover = h.withMemberStatus('patroni', 'patroni3', () => ({ tags: { nofailover: true } }));
+  const farBehind = lagging('patroni1', 48 * 2 ** 20);
   const gone = h.stopped('patroni2', 137);
-  const cure = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
-  const table: [string, Partial<h.Shape>, h.Modifier[], string | null][] = [
+  const remedy = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
+  const table: [string, Partial<h.StackShape>, h.Modifier[], string | null][] = [
     [
       'one lacks too much, the other is barred',
       async,
-      [far, nofailover],
+      [farBehind, nofailover],
       'nobody may take over: patroni1 lacks 48M and patroni3 is tagged nofailover (maximum_lag_on_failover is 1.0M); ' +
-        cure,
+        remedy,
     ],
     [
       'all are barred',
@@ -676,21 +695,23 @@ describe('no failover candidate after the leader is lost', () => {
     [
       'the sync standby is gone too',
       {},
-      [h.stopped('patroni1'), h.claiming('patroni', 'patroni3', () => ({ settings: h.patroniSettings }))],
-      `only the last leader or its sync standby may take over, not patroni3; ${cure}`,
+      [h.stopped('patroni1'), h.withMemberStatus('patroni', 'patroni3', () => ({ settings: h.patroniSettings }))],
+      `only the last leader or its sync standby may take over, not patroni3; ${remedy}`,
     ],
-    ['one may', async, [far], null],
+    ['one may', async, [farBehind], null],
     ['the sync standby may', {}, [nofailover], null],
   ];
-  test.each(table)('%s', (_, shape, modifiers, why) => {
-    const before = texts(of(shape, ...modifiers, gone)).find((text) => text.startsWith('patroni2 (leader)'));
-    const after = texts(of(shape, ...modifiers, h.noLeader, gone)).find((text) => text.startsWith('no leader'));
-    const usual = [
+  test.each(table)('%s', (_, shape, modifiers, expected) => {
+    const before = texts(assessShape(shape, ...modifiers, gone)).find((text) => text.startsWith('patroni2 (leader)'));
+    const after = texts(assessShape(shape, ...modifiers, h.noLeader, gone)).find((text) =>
+      text.startsWith('no leader'),
+    );
+    const defaultTexts = [
       'no new leader yet, its lock has to lapse first',
       'nobody holds the leader key, so nothing can be written',
     ];
     expect([before?.split('; ').slice(1).join('; '), after]).toEqual(
-      why === null ? [usual[0], `no leader: ${usual[1]}`] : [why, `no leader: ${why}`],
+      expected === null ? [defaultTexts[0], `no leader: ${defaultTexts[1]}`] : [expected, `no leader: ${expected}`],
     );
   });
 });
@@ -701,7 +722,7 @@ test('reports an unused slot that retains or has lost WAL, but not the slot of a
     bytes: name === 'lost' ? null : 200 * 2 ** 20,
     limitBytes: 256 * 2 ** 20,
   }));
-  const keeps = h.claiming('patroni', 'patroni2', () => ({
+  const keeps = h.withMemberStatus('patroni', 'patroni2', () => ({
     settings: { ...h.patroniSettings, slots: ['cdc', 'lost'] },
   }));
   const result = assess(h.postgres('patroni2', { slots }), keeps);

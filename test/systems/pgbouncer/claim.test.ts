@@ -4,7 +4,7 @@ import { parsePgbouncer } from '../../../source/systems/pgbouncer/claim.ts';
 const console = { database: 'pgbouncer', user: 'pgbouncer', cl_active: 1 };
 
 test('excludes the admin console from the databases, pools and connections', () => {
-  const claim = parsePgbouncer({
+  const status = parsePgbouncer({
     databases: [{ name: 'pgbouncer' }, { name: 'orders', host: '10.0.0.1', paused: 0, disabled: 0, pool_size: 20 }],
     pools: [
       console,
@@ -29,7 +29,7 @@ test('excludes the admin console from the databases, pools and connections', () 
       { key: 'paused', value: 'no' },
     ],
   });
-  expect(claim).toEqual({
+  expect(status).toEqual({
     paused: false,
     databases: [{ name: 'orders', host: '10.0.0.1', paused: false, disabled: false, poolSize: 20 }],
     pools: [{ database: 'orders', user: 'app', clients: 5, waiting: 2, waitedMs: 4_500, servers: 3 }],

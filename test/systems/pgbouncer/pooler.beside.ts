@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Access, ContainerDetails, Engine } from '../../../source/engine/types.ts';
-import { pgbouncerFinding } from '../../../source/systems/pgbouncer/find.ts';
-import { waysThrough } from '../../../source/systems/pgbouncer/through.ts';
+import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/find.ts';
+import { findPooledRoutes } from '../../../source/systems/pgbouncer/through.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
-import { operate } from '../../helpers/proxy-actions.ts';
+import { createProxyOperator } from '../../helpers/proxy-actions.ts';
 import { connectTo, startPgbouncer } from '../../helpers/proxy-servers.ts';
 import { accessTo } from '../fake-server.ts';
 
@@ -23,14 +23,14 @@ const credentials = { username: 'postgres', password: postgresPassword };
 const entry = (name: string, { port }: PostgresServer = primary) =>
   `${name} = host=127.0.0.1 port=${port} dbname=postgres`;
 const read = (path: string) => readFile(path, 'utf8').catch(() => null);
-const poll = <T>(ask: () => T) => expect.poll(ask, { timeout: 15_000 });
+const poll = <T>(getValue: () => T) => expect.poll(getValue, { timeout: 15_000 });
 
 async function pooler(databases: readonly string[], settings = 'pool_mode = transaction', files = {}) {
   const ini = `[databases]\n${databases.join('\n')}\n[pgbouncer]\nauth_type = md5\nadmin_users = postgres\n${settings}`;
   const server = await startPgbouncer(ini, files);
   onTestFinished(() => server.stop());
   const access = accessTo(server.port, 'pgbouncer', { credentials, postgres: null });
-  const operator = operate(access);
+  const operator = createProxyOperator(access);
   async function client(database: string) {
     const connected = await connectTo(server.port, database);
     onTestFinished(() => void connected.connection.stream.destroy());
@@ -84,13 +84,13 @@ test('a pause that would wait for session-mode clients is refused before it hold
 
 /** Starts a pause that blocks on an open transaction. */
 async function stuckPause() {
-  const its = await pooler([entry('blog'), entry('shop')]);
-  await (await its.client('shop')).query('begin');
+  const context = await pooler([entry('blog'), entry('shop')]);
+  await (await context.client('shop')).query('begin');
   const stop = new AbortController();
-  const failure = its.act('pgbouncer.pause', { signal: stop.signal }).catch((error: unknown) => error);
-  await poll(its.server.log).toMatch(/PAUSE ('shop' )?command issued/);
-  expect(its.journal.size).toBe(1);
-  return { ...its, stop, failure };
+  const failure = context.act('pgbouncer.pause', { signal: stop.signal }).catch((error: unknown) => error);
+  await poll(context.server.log).toMatch(/PAUSE ('shop' )?command issued/);
+  expect(context.journal.size).toBe(1);
+  return { ...context, stop, failure };
 }
 
 test('a cancelled pause is rolled back', async () => {
@@ -123,9 +123,9 @@ test('the port and an MD5 user are found through %include, with the password fro
   });
   for (const env of [{ DB_USER: 'ops', DB_PASSWORD: 's3cret' }, { DATABASE_URL: 'postgres://ops:s3cret@db/shop' }]) {
     const config = { args: server.args, env };
-    const door = pgbouncerFinding.door({ ...config, file: await pgbouncerFinding.file(config, read) });
-    expect(door).toMatchObject({ port: server.port, credentials: { username: 'ops', password: 's3cret' } });
-    await operate({ ...access, credentials: door?.credentials ?? credentials }).look();
+    const listenConfig = pgbouncerDiscovery.door({ ...config, file: await pgbouncerDiscovery.file(config, read) });
+    expect(listenConfig).toMatchObject({ port: server.port, credentials: { username: 'ops', password: 's3cret' } });
+    await createProxyOperator({ ...access, credentials: listenConfig?.credentials ?? credentials }).look();
   }
 });
 
@@ -134,10 +134,10 @@ async function routeThrough({ server, access }: Awaited<ReturnType<typeof pooler
   const container = { id: server.folder, startedAt: 0 };
   const details = { container, argv: ['pgbouncer', ...server.args], env: {}, labels: {}, ports: [], pid: null };
   const direct = [standby, primary].map(({ port }): Access => {
-    const way = accessTo(port, 'patroni');
-    return { ...way, postgres: { endpoint: way.endpoint, credentials, database: 'postgres' } };
+    const memberAccess = accessTo(port, 'patroni');
+    return { ...memberAccess, postgres: { endpoint: memberAccess.endpoint, credentials, database: 'postgres' } };
   });
-  const [route] = await waysThrough([{ engine, access, details: details as unknown as ContainerDetails }], direct);
+  const [route] = await findPooledRoutes([{ engine, access, details: details as unknown as ContainerDetails }], direct);
   return route?.postgres;
 }
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { planOf, seenAs } from '../../drills/seen.ts';
+import { planOf, stackStateOf } from '../../drills/seen.ts';
 import { haproxyMember, pgbouncerMember } from '../../helpers/proxies.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
@@ -7,7 +7,7 @@ function addedMs(drill: string, host: string, connectTimeoutMs: number, loginRet
   const pgbouncer = [pgbouncerMember({ host }, { reconnect: { connectTimeoutMs, loginRetryMs } })];
   const { predictions } = planOf(
     drill,
-    seenAs({ ...healthySnapshot(), haproxy: [haproxyMember('patroni1')], pgbouncer }),
+    stackStateOf({ ...healthySnapshot(), haproxy: [haproxyMember('patroni1')], pgbouncer }),
   );
   expect(predictions.pgbouncer?.minMs).toBe(predictions.patroni?.minMs);
   return (predictions.pgbouncer?.boundMs ?? 0) - (predictions.patroni?.boundMs ?? 0);

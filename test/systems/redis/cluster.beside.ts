@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { lastingStack } from '../../helpers/foreign-stack.ts';
+import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
 
 const project = 'redis-cluster';
 const node = '{ <<: *node }';
 
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `
 x-node: &node
   image: paws-top/redis
@@ -45,11 +45,11 @@ test('each shard has a master, and the cluster is down once a shard loses all it
     (report) => report.redis?.masters?.length === 3 && report.redis.masters[0] !== 'node1',
   );
   expect(after.redis).toMatchObject({ verdict: 'degraded', canLose: 0 });
-  const heir = after.redis?.masters?.find((name) => !['node2', 'node3'].includes(name));
+  const promoted = after.redis?.masters?.find((name) => !['node2', 'node3'].includes(name));
 
-  await docker.getContainer(`${project}-${heir}-1`).kill();
+  await docker.getContainer(`${project}-${promoted}-1`).kill();
   const lost = await stack.told(({ verdict }) => verdict.level === 'down');
   expect(lost.verdict.reasons[0]?.text).toBe(
-    `the Redis Cluster refuses commands (CLUSTERDOWN): 33 % of its keys have no node left; out are node1 and ${heir}`,
+    `the Redis Cluster refuses commands (CLUSTERDOWN): 33 % of its keys have no node left; out are node1 and ${promoted}`,
   );
 });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { report } from '../../../source/stack/assess.ts';
-import { inCluster } from '../../../source/stack/clusters.ts';
+import { narrowReportToCluster } from '../../../source/stack/clusters.ts';
 import { eventsBetween } from '../../../source/stack/differences.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
-import { claiming, having, silent } from '../../helpers/situations.ts';
+import { having, silent, withMemberStatus } from '../../helpers/situations.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const one = healthySnapshot();
@@ -36,7 +36,7 @@ test('distinguishes two groups with the same master name, and emits no events be
 });
 
 test('still lists a Sentinel that monitors no master yet', () => {
-  const idle = claiming('sentinel', 'sentinel3', () => ({ masters: [] }))(one);
+  const idle = withMemberStatus('sentinel', 'sentinel3', () => ({ masters: [] }))(one);
   expect(namesIn({ ...two(), sentinel: idle.sentinel }, 'sentinel').flatMap(([, members]) => members)).toEqual([
     'sentinel1 sentinel2 sentinel3',
   ]);
@@ -44,15 +44,15 @@ test('still lists a Sentinel that monitors no master yet', () => {
 
 test('a group without Sentinels is not shown with the Sentinels of another group', () => {
   const watchers = two().sentinel?.filter(({ name }) => name.startsWith('watcher')) ?? [];
-  const told = report({ ...two(), sentinel: watchers });
-  const bare = told.clusters?.find(({ members }) => members[0]?.name === 'redis1');
-  expect(bare && inCluster(told, bare).redis?.members[0]?.name).toBe('redis1');
-  expect(bare && inCluster(told, bare).sentinel).toBeNull();
+  const result = report({ ...two(), sentinel: watchers });
+  const bare = result.clusters?.find(({ members }) => members[0]?.name === 'redis1');
+  expect(bare && narrowReportToCluster(result, bare).redis?.members[0]?.name).toBe('redis1');
+  expect(bare && narrowReportToCluster(result, bare).sentinel).toBeNull();
 });
 
 test('a standalone server does not become a cluster because an unknown replica copies it', () => {
   const cache = moved(one.redis?.[0]);
-  const copied = claiming('redis', 'cache1', () => ({
+  const copied = withMemberStatus('redis', 'cache1', () => ({
     replicas: [{ address: '172.28.9.99:6379', state: 'online', offset: 1, lagSeconds: 0 }],
   }))({ ...one, redis: [...(one.redis ?? []), ...(cache ? [cache] : [])] });
   expect(report(copied).clusters).toBeUndefined();
@@ -63,8 +63,8 @@ test('emits one event when a Sentinel shared by several groups becomes unrespons
   const shared: Snapshot = having(
     { ...two(), sentinel: one.sentinel },
     ...['sentinel1', 'sentinel2', 'sentinel3'].map((name) =>
-      claiming('sentinel', name, (claim) => ({
-        masters: [...claim.masters, ...(masters.get(name.replace('sentinel', 'watcher')) ?? [])],
+      withMemberStatus('sentinel', name, (status) => ({
+        masters: [...status.masters, ...(masters.get(name.replace('sentinel', 'watcher')) ?? [])],
       })),
     ),
   );

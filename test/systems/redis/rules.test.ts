@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisClaim } from '../../../source/base/usage.ts';
+import type { RedisProbeResult } from '../../../source/base/usage.ts';
 import { report } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
 
@@ -10,9 +10,11 @@ const texts = (of: ReturnType<typeof report>, system = 'redis') =>
   of.verdict.reasons.filter((reason) => reason.system === system).map((reason) => reason.text);
 const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
 /** Overrides what the given Sentinels (default: all) report about their master. */
-const sentinelsSay = (change: Partial<import('../../../source/base/usage.ts').SentinelMaster>, names = sentinels) =>
+const sentinelsReport = (change: Partial<import('../../../source/base/usage.ts').SentinelMaster>, names = sentinels) =>
   names.map((name) =>
-    h.claiming('sentinel', name, (claim) => ({ masters: claim.masters.map((master) => ({ ...master, ...change })) })),
+    h.withMemberStatus('sentinel', name, (claim) => ({
+      masters: claim.masters.map((master) => ({ ...master, ...change })),
+    })),
   );
 
 test('a master with two in-sync replicas tolerates the loss of two nodes', () => {
@@ -27,7 +29,7 @@ test('a master with two in-sync replicas tolerates the loss of two nodes', () =>
 
 test('KeyDB active replicas that all accept writes are not a split brain, and one with a broken link is reported', () => {
   const active = (name: string, link: string) =>
-    h.claiming('redis', name, () => {
+    h.withMemberStatus('redis', name, () => {
       return { role: 'master' as const, active: true as const, link, masterAddress: 'redis1:6379' };
     });
   const all = ['redis1', 'redis2', 'redis3'].map((name) => active(name, 'up'));
@@ -68,7 +70,7 @@ describe('unresponsive nodes', () => {
       'the master was killed long ago, and the Sentinels gave up',
       [
         h.stopped('redis1', 137, 60_000),
-        ...sentinelsSay({ sdown: true, odown: true, failoverInProgress: false, failoverTimeoutMs: 90_000 }),
+        ...sentinelsReport({ sdown: true, odown: true, failoverInProgress: false, failoverTimeoutMs: 90_000 }),
       ],
       'down',
       null,
@@ -87,7 +89,7 @@ describe('unresponsive nodes', () => {
     ['the master hangs', [h.silent('redis1')], 'degraded', 'redis1', 2, /^redis1 \(master\) has not answered for 4 s/],
     [
       'the master hangs and Sentinels agree',
-      [h.silent('redis1'), ...sentinelsSay({ sdown: true, odown: true })],
+      [h.silent('redis1'), ...sentinelsReport({ sdown: true, odown: true })],
       'down',
       'redis1',
       2,
@@ -117,13 +119,13 @@ describe('unresponsive nodes', () => {
   });
 
   test('after a failover, the stopped former master is reported as a stopped replica', () => {
-    const took = [
+    const afterFailover = [
       h.stopped('redis1'),
-      h.claiming('redis', 'redis3', () => ({ role: 'master' as const, masterAddress: null, link: null })),
-      h.claiming('redis', 'redis2', () => ({ masterAddress: h.redisAddress('redis3') })),
-      ...sentinelsSay({ address: h.redisAddress('redis3') }),
+      h.withMemberStatus('redis', 'redis3', () => ({ role: 'master' as const, masterAddress: null, link: null })),
+      h.withMemberStatus('redis', 'redis2', () => ({ masterAddress: h.redisAddress('redis3') })),
+      ...sentinelsReport({ address: h.redisAddress('redis3') }),
     ];
-    const result = assess(...took);
+    const result = assess(...afterFailover);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis3', canLose: 1 });
     expect(result.redis?.members[0]?.role).toBeNull();
     expect(texts(result)).toEqual(['redis1 (replica) is stopped (exit 137); the cluster still tolerates 1 more']);
@@ -131,10 +133,12 @@ describe('unresponsive nodes', () => {
 });
 
 test('replicas with priority 0 do not count as failover candidates', () => {
-  const barred = ['redis2', 'redis3'].map((name) => h.claiming('redis', name, () => ({ neverMaster: true as const })));
-  expect(assess(barred[0] as h.Modifier).redis).toMatchObject({ verdict: 'ok', canLose: 1 });
-  expect(assess(...barred).redis).toMatchObject({ verdict: 'ok', canLose: 0 });
-  expect(texts(assess(h.stopped('redis1'), ...barred))[0]).toBe(
+  const unpromotable = ['redis2', 'redis3'].map((name) =>
+    h.withMemberStatus('redis', name, () => ({ neverMaster: true as const })),
+  );
+  expect(assess(unpromotable[0] as h.Modifier).redis).toMatchObject({ verdict: 'ok', canLose: 1 });
+  expect(assess(...unpromotable).redis).toMatchObject({ verdict: 'ok', canLose: 0 });
+  expect(texts(assess(h.stopped('redis1'), ...unpromotable))[0]).toBe(
     'redis1 (master) is stopped (exit 137); no replica may take over (replica-priority 0)',
   );
 });
@@ -148,21 +152,21 @@ describe('identifying the master', () => {
   });
 
   test('a second master that refuses writes only degrades the verdict', () => {
-    const refusing = h.claiming('redis', 'redis3', () => ({ full: 'snapshot' as const }));
+    const refusing = h.withMemberStatus('redis', 'redis3', () => ({ full: 'snapshot' as const }));
     const result = assess(h.twoMasters('redis3'), refusing);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1' });
     expect(texts(result)[0]).toBe('redis3 says that it is master too; it refuses writes');
   });
 
   test('a master that differs from the one the Sentinels name is reported', () => {
-    const result = assess(...sentinelsSay({ address: h.redisAddress('redis2') }));
+    const result = assess(...sentinelsReport({ address: h.redisAddress('redis2') }));
     expect(result.redis).toMatchObject({ master: 'redis1', verdict: 'degraded' });
     expect(texts(result)[0]).toBe('redis1 says that it is master, the Sentinels name redis2');
   });
 
   test('the verdict is down when every node is a replica', () => {
     const result = assess(
-      h.claiming('redis', 'redis1', () => ({
+      h.withMemberStatus('redis', 'redis1', () => ({
         role: 'slave' as const,
         masterAddress: h.redisAddress('redis2'),
         link: 'down',
@@ -174,7 +178,7 @@ describe('identifying the master', () => {
 
   test('a master on another machine is identified by its address', () => {
     const follows = { role: 'slave' as const, masterAddress: '10.0.0.1:6379', link: 'up' };
-    const nodes = ['redis1', 'redis2', 'redis3'].map((name) => h.claiming('redis', name, () => follows));
+    const nodes = ['redis1', 'redis2', 'redis3'].map((name) => h.withMemberStatus('redis', name, () => follows));
     const result = report(h.having({ ...h.healthySnapshot(), sentinel: null }, ...nodes));
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: null });
     expect(texts(result)[0]).toBe('the master is 10.0.0.1:6379, which is no container here');
@@ -193,7 +197,7 @@ describe('identifying the master', () => {
     const result = report(
       h.having(
         snapshot,
-        h.claiming('redis', 'redis3', () => master),
+        h.withMemberStatus('redis', 'redis3', () => master),
         moved,
       ),
     );
@@ -203,7 +207,7 @@ describe('identifying the master', () => {
 
   test('independent servers without Sentinels are not a split brain', () => {
     const alone = ['redis1', 'redis2', 'redis3'].map((name) =>
-      h.claiming('redis', name, () => ({ ...master, replicationIds: [name] })),
+      h.withMemberStatus('redis', name, () => ({ ...master, replicationIds: [name] })),
     );
     const result = report({ ...h.having(h.healthySnapshot(), ...alone), sentinel: null });
     expect(result.redis).toMatchObject({ verdict: 'ok', master: null, canLose: 0 });
@@ -213,7 +217,7 @@ describe('identifying the master', () => {
 describe('additional servers that the Sentinels do not monitor', () => {
   const [first] = h.healthySnapshot().redis ?? [];
   /** Adds a copy of `first` in its own container, with another name and address. */
-  const beside = (name: string, address: string, change: Partial<RedisClaim> = {}): h.Modifier => {
+  const extraServer = (name: string, address: string, change: Partial<RedisProbeResult> = {}): h.Modifier => {
     return (snapshot) => {
       const value = first?.reading.value;
       if (first === undefined || value == null) throw new Error('no Redis');
@@ -223,7 +227,7 @@ describe('additional servers that the Sentinels do not monitor', () => {
       return { ...snapshot, containers, redis: [...(snapshot.redis ?? []), member] };
     };
   };
-  const cache = beside('cache', '172.28.3.8');
+  const cache = extraServer('cache', '172.28.3.8');
 
   test('a standalone server does not count as a second master', () => {
     const result = assess(cache);
@@ -243,10 +247,10 @@ describe('additional servers that the Sentinels do not monitor', () => {
   });
 
   test('an unrelated master with its own replica does not count as a second master', () => {
-    const queue = beside('queue', '172.28.3.8', {
+    const queue = extraServer('queue', '172.28.3.8', {
       replicas: [{ address: '172.28.3.9:6379', state: 'online', offset: 0, lagSeconds: 0 }],
     });
-    const copy = beside('copy', '172.28.3.9', { role: 'slave', masterAddress: '172.28.3.8:6379', link: 'up' });
+    const copy = extraServer('copy', '172.28.3.9', { role: 'slave', masterAddress: '172.28.3.8:6379', link: 'up' });
     expect(assess(queue, copy).verdict).toEqual({ level: 'ok', reasons: [] });
   });
 
@@ -261,61 +265,61 @@ describe('problems that nodes report about themselves', () => {
   const table: [string, h.Modifier, string, RegExp][] = [
     [
       'link down',
-      h.claiming('redis', 'redis2', () => ({ link: 'down' })),
+      h.withMemberStatus('redis', 'redis2', () => ({ link: 'down' })),
       'degraded',
       /^redis2 \(replica\) has lost its link to redis1$/,
     ],
     [
       'wrong master',
-      h.claiming('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') })),
+      h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') })),
       'degraded',
       /^redis3 \(replica\) follows redis2, not the master redis1$/,
     ],
     [
       'unknown master',
-      h.claiming('redis', 'redis3', () => ({ masterAddress: '10.0.0.9:6379' })),
+      h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: '10.0.0.9:6379' })),
       'degraded',
       /follows 10\.0\.0\.9:6379, not the master redis1$/,
     ],
     [
       'a replica loads',
-      h.claiming('redis', 'redis3', () => ({ loading: true })),
+      h.withMemberStatus('redis', 'redis3', () => ({ loading: true })),
       'degraded',
       /^redis3 \(replica\) is loading its data$/,
     ],
     [
       'the memory of the master is full',
-      h.claiming('redis', 'redis1', () => ({ full: 'memory' as const, maxMemoryBytes: 2 ** 26 })),
+      h.withMemberStatus('redis', 'redis1', () => ({ full: 'memory' as const, maxMemoryBytes: 2 ** 26 })),
       'down',
       /^redis1 \(master\) refuses writes: its 64M of memory are full$/,
     ],
     [
       'the disk of the master is full',
-      h.claiming('redis', 'redis1', () => ({ full: 'disk' as const })),
+      h.withMemberStatus('redis', 'redis1', () => ({ full: 'disk' as const })),
       'down',
       /^redis1 \(master\) refuses writes: its disk takes nothing$/,
     ],
     [
       'the last snapshot of the master failed',
-      h.claiming('redis', 'redis1', () => ({ full: 'snapshot' as const })),
+      h.withMemberStatus('redis', 'redis1', () => ({ full: 'snapshot' as const })),
       'down',
       /^redis1 \(master\) refuses writes: its last snapshot could not be written \(stop-writes-on-bgsave-error\)$/,
     ],
     [
       'too few replicas for the master',
-      h.claiming('redis', 'redis1', () => ({ full: 'replicas' as const })),
+      h.withMemberStatus('redis', 'redis1', () => ({ full: 'replicas' as const })),
       'down',
       /^redis1 \(master\) refuses writes: fewer replicas keep up than it wants \(min-replicas-to-write\)$/,
     ],
     [
       'the master loads',
-      h.claiming('redis', 'redis1', () => ({ loading: true })),
+      h.withMemberStatus('redis', 'redis1', () => ({ loading: true })),
       'down',
       /^redis1 \(master\) is loading its data and refuses commands$/,
     ],
     [
       'far behind',
-      h.claiming('redis', 'redis1', (claim) => ({ offset: claim.offset + 2 ** 25 })),
+      h.withMemberStatus('redis', 'redis1', (claim) => ({ offset: claim.offset + 2 ** 25 })),
       'degraded',
       /^redis2 \(replica\) is 32M behind$/,
     ],
@@ -328,7 +332,7 @@ describe('problems that nodes report about themselves', () => {
   });
 
   test('a replica of a replica is healthy when there are no Sentinels', () => {
-    const chained = h.claiming('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') }));
+    const chained = h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') }));
     expect(report({ ...h.having(h.healthySnapshot(), chained), sentinel: null }).redis?.verdict).toBe('ok');
   });
 });
@@ -352,7 +356,7 @@ describe('a single Redis server', () => {
 
 describe('Sentinels', () => {
   test('a Sentinel that has not discovered the replicas yet is reported as unable to promote them', () => {
-    const { verdict, sentinel } = assess(...sentinelsSay({ replicas: [] }, ['sentinel2']));
+    const { verdict, sentinel } = assess(...sentinelsReport({ replicas: [] }, ['sentinel2']));
     expect(verdict.level).toBe('degraded');
     expect(sentinel?.verdict).toBe('degraded');
     expect(verdict.reasons.map(({ text }) => text)).toEqual([
@@ -387,7 +391,7 @@ describe('Sentinels', () => {
     ['all silent', sentinels.map((name) => h.silent(name)), 'unknown', 'unknown', 0, /^no Sentinel answers/],
     [
       'one in TILT',
-      [h.claiming('sentinel', 'sentinel2', () => ({ tilt: true }))],
+      [h.withMemberStatus('sentinel', 'sentinel2', () => ({ tilt: true }))],
       'degraded',
       'degraded',
       0,
@@ -395,7 +399,7 @@ describe('Sentinels', () => {
     ],
     [
       'all in TILT',
-      sentinels.map((name) => h.claiming('sentinel', name, () => ({ tilt: true }))),
+      sentinels.map((name) => h.withMemberStatus('sentinel', name, () => ({ tilt: true }))),
       'down',
       'degraded',
       0,
@@ -403,7 +407,7 @@ describe('Sentinels', () => {
     ],
     [
       'one disagrees',
-      sentinelsSay({ address: h.redisAddress('redis2') }, ['sentinel3']),
+      sentinelsReport({ address: h.redisAddress('redis2') }, ['sentinel3']),
       'degraded',
       'degraded',
       0,
@@ -411,7 +415,7 @@ describe('Sentinels', () => {
     ],
     [
       'one holds the master to be down',
-      sentinelsSay({ sdown: true }, ['sentinel3']),
+      sentinelsReport({ sdown: true }, ['sentinel3']),
       'degraded',
       'degraded',
       1,
@@ -419,7 +423,7 @@ describe('Sentinels', () => {
     ],
     [
       'all agree that it is down',
-      sentinelsSay({ sdown: true, odown: true }),
+      sentinelsReport({ sdown: true, odown: true }),
       'degraded',
       'degraded',
       1,
@@ -427,7 +431,7 @@ describe('Sentinels', () => {
     ],
     [
       'a failover',
-      sentinelsSay({ failoverInProgress: true }, ['sentinel1']),
+      sentinelsReport({ failoverInProgress: true }, ['sentinel1']),
       'degraded',
       'degraded',
       1,
@@ -435,7 +439,7 @@ describe('Sentinels', () => {
     ],
     [
       'ckquorum fails',
-      sentinelsSay({ usable: { ok: false, text: 'NOQUORUM 1 usable' } }),
+      sentinelsReport({ usable: { ok: false, text: 'NOQUORUM 1 usable' } }),
       'degraded',
       'degraded',
       1,
@@ -443,7 +447,7 @@ describe('Sentinels', () => {
     ],
     [
       'one knows too few',
-      sentinelsSay({ sentinels: [] }, ['sentinel3']),
+      sentinelsReport({ sentinels: [] }, ['sentinel3']),
       'degraded',
       'degraded',
       1,
@@ -451,7 +455,7 @@ describe('Sentinels', () => {
     ],
     [
       'one watches nothing',
-      [h.claiming('sentinel', 'sentinel3', () => ({ masters: [] }))],
+      [h.withMemberStatus('sentinel', 'sentinel3', () => ({ masters: [] }))],
       'degraded',
       'degraded',
       0,
@@ -459,7 +463,7 @@ describe('Sentinels', () => {
     ],
     [
       'a partition inside',
-      sentinelsSay({ replicas: [{ address: h.redisAddress('redis3'), flags: ['slave', 's_down'], sdown: true }] }, [
+      sentinelsReport({ replicas: [{ address: h.redisAddress('redis3'), flags: ['slave', 's_down'], sdown: true }] }, [
         'sentinel1',
         'sentinel2',
       ]),
@@ -478,7 +482,7 @@ describe('Sentinels', () => {
   });
 
   test('a quorum above the majority determines the tolerance', () => {
-    expect(assess(...sentinelsSay({ quorum: 3 })).sentinel?.quorum).toMatchObject({
+    expect(assess(...sentinelsReport({ quorum: 3 })).sentinel?.quorum).toMatchObject({
       needed: 3,
       majority: 2,
       canLose: 0,
@@ -490,7 +494,7 @@ describe('Sentinels', () => {
   });
 
   test('a master that is not a member of the stack is shown by its address', () => {
-    const result = assess(...sentinelsSay({ address: '10.0.0.9:6379' }, ['sentinel3']));
+    const result = assess(...sentinelsReport({ address: '10.0.0.9:6379' }, ['sentinel3']));
     expect(result.sentinel?.members[2]?.masterSeen).toBe('10.0.0.9:6379');
   });
 });

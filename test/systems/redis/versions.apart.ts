@@ -5,7 +5,7 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Report } from '../../../source/stack/report.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import { runCli } from '../../helpers/cli.ts';
-import { buildOther, must } from '../../helpers/other-image.ts';
+import { buildAlternativeImage, runOrThrow } from '../../helpers/other-image.ts';
 import { ensureImages, eventually } from '../../helpers/stack.ts';
 
 const sentinelFile = ['resolve-hostnames yes', 'monitor main one 6379 2', 'down-after-milliseconds main 2000']
@@ -32,13 +32,13 @@ test.each([
 ])('%s is monitored like Redis 8 and switches over without data loss', async (project, server, packages) => {
   const folder = mkdtempSync(join(tmpdir(), `paws-top-${project}-`));
   const dockerfile = join(import.meta.dirname, 'others.Dockerfile');
-  const image = await buildOther(`paws-test/${project}`, dockerfile, { PACKAGES: packages });
+  const image = await buildAlternativeImage(`paws-test/${project}`, dockerfile, { PACKAGES: packages });
   writeFileSync(join(folder, 'compose.yaml'), composeFile(image, server));
-  const compose = (...words: string[]) =>
-    must('docker', 'compose', '--project-name', project, '--project-directory', folder, ...words);
+  const compose = (...args: string[]) =>
+    runOrThrow('docker', 'compose', '--project-name', project, '--project-directory', folder, ...args);
   onTestFinished(async () => {
     await compose('down', '--volumes', '--timeout', '0');
-    await must('docker', 'image', 'rm', image);
+    await runOrThrow('docker', 'image', 'rm', image);
     rmSync(folder, { recursive: true });
   }, 60_000);
   await compose('up', '--detach');

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import type { System } from '../../../source/base/topology.ts';
+import type { SystemName } from '../../../source/base/topology.ts';
 import type { Access, SslPolicy } from '../../../source/engine/types.ts';
-import { openProbe, type Question } from '../../../source/monitor/probes.ts';
+import { openProbe, type ProbeKind } from '../../../source/monitor/probes.ts';
 import { openEtcdGateway } from '../../../source/systems/etcd/ask/gateway.ts';
 import { changePatroni } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
@@ -15,7 +15,7 @@ const trusted = [own['ca.pem'] ?? ''];
 const other = [certificatesFor()['ca.pem'] ?? ''];
 
 /** A TLS server that records what it decrypts and then hangs up. `answer` is its reply to PostgreSQL's SSLRequest. */
-async function startWitness(answer: 'S' | 'N' | null, reply = '') {
+async function startRecordingServer(answer: 'S' | 'N' | null, reply = '') {
   const received: Buffer[] = [];
   const sockets: Socket[] = [];
   const record = (socket: Socket) =>
@@ -49,7 +49,7 @@ async function startWitness(answer: 'S' | 'N' | null, reply = '') {
   };
 }
 
-function secured(port: number, system: System, ssl: SslPolicy): Access {
+function secured(port: number, system: SystemName, ssl: SslPolicy): Access {
   const endpoint = { via: 'published', host: '127.0.0.1', port, ssl } as const;
   const credentials = { username: 'admin', password: 'a secret' };
   return accessTo(port, system, {
@@ -60,7 +60,7 @@ function secured(port: number, system: System, ssl: SslPolicy): Access {
   });
 }
 
-const probe = (question: Question) => async (access: Access) => {
+const probe = (question: ProbeKind) => async (access: Access) => {
   const opened = await openProbe(question, access, 10_000);
   return opened.ask().finally(() => opened.close());
 };
@@ -70,7 +70,7 @@ async function callGateway(access: Access): Promise<unknown> {
 }
 const patchConfig = (access: Access) => changePatroni(access, { method: 'PATCH', path: '/config', body: {} }, 10_000);
 
-describe.each<[string, System, 'S' | null, (access: Access) => Promise<unknown>]>([
+describe.each<[string, SystemName, 'S' | null, (access: Access) => Promise<unknown>]>([
   ['PostgreSQL', 'patroni', 'S', probe('postgres')],
   ['PgBouncer', 'pgbouncer', 'S', probe('pgbouncer')],
   ['the Patroni probe', 'patroni', null, probe('patroni')],
@@ -86,12 +86,12 @@ describe.each<[string, System, 'S' | null, (access: Access) => Promise<unknown>]
     ['no CA', { mode: 'verify-ca', ca: [], hostNames: [] }, /sslrootcert/],
     ['another name', { mode: 'verify-full', ca: trusted, hostNames: ['x.example'] }, /db\.example.*x\.example/],
   ])('sends nothing to a server when it expects %s', async (_, ssl, message) => {
-    const witness = await startWitness(answer);
-    await expect(connect(secured(witness.port, system, ssl))).rejects.toMatchObject({
+    const recorder = await startRecordingServer(answer);
+    await expect(connect(secured(recorder.port, system, ssl))).rejects.toMatchObject({
       kind: 'precondition',
       message: expect.stringMatching(message),
     });
-    expect(await witness.received()).toBe('');
+    expect(await recorder.received()).toBe('');
   });
 
   test.each<SslPolicy>([
@@ -99,17 +99,17 @@ describe.each<[string, System, 'S' | null, (access: Access) => Promise<unknown>]
     { mode: 'verify-ca', ca: trusted, hostNames: ['x.example'] },
     { mode: 'verify-full', ca: trusted, hostNames: ['x.example', 'db.example'] },
   ])('connects to a server that passes sslmode $mode', async (ssl) => {
-    const witness = await startWitness(answer);
-    await connect(secured(witness.port, system, ssl)).catch(() => 'the witness hangs up');
-    expect(await witness.received()).not.toBe('');
+    const recorder = await startRecordingServer(answer);
+    await connect(secured(recorder.port, system, ssl)).catch(() => 'the witness hangs up');
+    expect(await recorder.received()).not.toBe('');
   });
 });
 
 test.each(['require', 'verify-ca', 'verify-full'] as const)('%s does not fall back to plaintext', async (mode) => {
-  const witness = await startWitness('N');
-  const access = secured(witness.port, 'patroni', { mode, hostNames: [] });
+  const recorder = await startRecordingServer('N');
+  const access = secured(recorder.port, 'patroni', { mode, hostNames: [] });
   await expect(probe('postgres')(access)).rejects.toMatchObject({ kind: 'precondition' });
-  expect(await witness.received()).toBe('');
+  expect(await recorder.received()).toBe('');
 });
 
 test.each([
@@ -117,11 +117,11 @@ test.each([
   ['client certificate required', /client certificate required.*ctl\.certfile/],
   ['<html>Forbidden</html>', /HTTP 403$/],
 ])('a 403 with "%s" does not blame the password', async (body, message) => {
-  const witness = await startWitness(null, `HTTP/1.0 403 Forbidden\r\n\r\n${body}`);
-  await expect(patchConfig(secured(witness.port, 'patroni', { mode: 'require', hostNames: [] }))).rejects.toMatchObject(
-    {
-      kind: 'rejected',
-      message: expect.stringMatching(message),
-    },
-  );
+  const recorder = await startRecordingServer(null, `HTTP/1.0 403 Forbidden\r\n\r\n${body}`);
+  await expect(
+    patchConfig(secured(recorder.port, 'patroni', { mode: 'require', hostNames: [] })),
+  ).rejects.toMatchObject({
+    kind: 'rejected',
+    message: expect.stringMatching(message),
+  });
 });

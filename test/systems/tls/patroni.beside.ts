@@ -5,7 +5,7 @@ import type { Access } from '../../../source/engine/types.ts';
 import { survey } from '../../../source/systems/find/survey.ts';
 import { changePatroni } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
-import { etcdService, lastingStack, patroniFile } from '../../helpers/foreign-stack.ts';
+import { etcdService, foreignStackForFile, patroniFile } from '../../helpers/foreign-stack.ts';
 
 const project = 'foreign-tls-folder';
 const mount = (folder: string, ...names: readonly string[]) => names.map((name) => `"./${name}:${folder}/${name}:ro"`);
@@ -14,7 +14,7 @@ const mounts = [
   ...mount('/conf.d', '10.yml', '20.yaml', '30.yml.old'),
 ];
 
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   ...certificatesFor('db'),
   'compose.yaml': `
 services:${etcdService}

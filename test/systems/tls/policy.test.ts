@@ -3,16 +3,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, expect, test, vi } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { defaultPasswords } from '../../../source/doctor/checks-containers-passwords.ts';
-import { findUnverified } from '../../../source/doctor/checks-tls.ts';
-import { masker } from '../../../source/engine/compose/masker.ts';
+import { findDefaultPasswords } from '../../../source/doctor/checks-containers-passwords.ts';
+import { findUnverifiedConnections } from '../../../source/doctor/checks-tls.ts';
+import { createLogRedactor } from '../../../source/engine/compose/masker.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import { parseProjectFile } from '../../../source/engine/project-file.ts';
 import type { Access, ContainerDetails, Endpoint, Engine } from '../../../source/engine/types.ts';
 import { discover } from '../../../source/systems/find/discovery.ts';
 import { listedStack } from '../../../source/systems/find/listed.ts';
-import { throughProxy } from '../../../source/systems/find/ssl-policy.ts';
-import { redisFinding } from '../../../source/systems/redis/find.ts';
+import { withProxySslPolicy } from '../../../source/systems/find/ssl-policy.ts';
+import { redisDiscovery } from '../../../source/systems/redis/find.ts';
 import { containerWith } from '../../engine/containers.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { accessTo } from '../fake-server.ts';
@@ -172,7 +172,7 @@ test("a mode that requires TLS moves to the TLS port and accepts the container's
 test("a connection through a proxy is verified with its servers' CAs", async () => {
   const server = await listed(patroni(', sslrootcert: ca.pem, sslmode: verify-full'));
   const proxy = accessTo(5000, 'haproxy');
-  expect(throughProxy(proxy.endpoint, proxy, server ? [server] : [])?.ssl).toEqual({
+  expect(withProxySslPolicy(proxy.endpoint, proxy, server ? [server] : [])?.ssl).toEqual({
     mode: 'verify-full',
     ca: [ca],
     hostNames: ['10.0.0.1', 'haproxy1'],
@@ -188,7 +188,9 @@ test.each<[string, readonly string[]]>([
   ['patroni: { members: { a: localhost } }', []],
 ])('with the config %j, the doctor warns about unverified connections to %j', async (text, expected) => {
   const access = await listed(text);
-  expect(findUnverified(engineWith({}), access ? [access] : [], []).map(({ address }) => address)).toEqual(expected);
+  expect(findUnverifiedConnections(engineWith({}), access ? [access] : [], []).map(({ address }) => address)).toEqual(
+    expected,
+  );
 });
 
 test.each<[string, Endpoint['via'], string, number]>([
@@ -200,14 +202,14 @@ test.each<[string, Endpoint['via'], string, number]>([
 ])('a container on %s, reached by %s at %s, causes %i warnings', (address, via, host, count) => {
   const access = accessTo(1, 'redis', { endpoint: { via, host, port: 1 }, postgres: null });
   const engine = engineWith({}, { address, local: address.startsWith('unix') });
-  expect(findUnverified(engine, [access], [])).toHaveLength(count);
+  expect(findUnverifiedConnections(engine, [access], [])).toHaveLength(count);
 });
 
 test("Valkey's primaryauth and primaryuser are discovered, and the password is redacted and checked for default values", () => {
   const file = { replicaof: 'cache1 6379', primaryauth: 'hidden', primaryuser: 'copier' };
-  expect(redisFinding.knows?.({ args: [], env: {}, file })).toEqual([
+  expect(redisDiscovery.knows?.({ args: [], env: {}, file })).toEqual([
     { system: 'redis', at: ['cache1:6379'], credentials: { username: 'copier', password: 'hidden' } },
   ]);
-  expect(masker({})(">>> 'primaryauth hidden extra'")).not.toContain('hidden');
-  expect(defaultPasswords(containerWith({ argv: ['valkey-server', '--primaryauth', 'changeme'] }))).toHaveLength(1);
+  expect(createLogRedactor({})(">>> 'primaryauth hidden extra'")).not.toContain('hidden');
+  expect(findDefaultPasswords(containerWith({ argv: ['valkey-server', '--primaryauth', 'changeme'] }))).toHaveLength(1);
 });

@@ -20,7 +20,7 @@ const write = (name: string, text: string): string => {
 };
 const own = certificatesFor();
 const otherCa = certificatesFor()['ca.pem'] ?? '';
-const patient = { timeout: 30_000 };
+const longTimeout = { timeout: 30_000 };
 
 beforeAll(async () => {
   await ensureDebianPackages('redis-server', 'etcd-server', 'haproxy', 'pgbouncer');
@@ -39,7 +39,7 @@ async function start(argv: readonly string[], isReady: RegExp): Promise<() => st
   });
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (log += chunk));
-  await expect.poll(() => log, patient).toMatch(isReady);
+  await expect.poll(() => log, longTimeout).toMatch(isReady);
   return () => log;
 }
 
@@ -53,7 +53,7 @@ async function expectVerified(members: string, hasSeenLogin: () => boolean): Pro
   expect(await status(members, ['--sslrootcert', 'other.pem'])).toMatch(/TLS verification of .* failed/);
   expect(hasSeenLogin()).toBe(false);
   expect(await status(members, ['--sslrootcert', 'ca.pem'])).not.toMatch(/TLS verification/);
-  await expect.poll(hasSeenLogin, patient).toBe(true);
+  await expect.poll(hasSeenLogin, longTimeout).toBe(true);
 }
 
 async function startSecuredPostgres(hba: string) {

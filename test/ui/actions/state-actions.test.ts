@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import { bindings } from '../../../source/keys/table.ts';
 import type { Binding } from '../../../source/keys/types.ts';
 import { offerOf, offersOn } from '../../../source/ui/actions/action-offers.ts';
-import { confirmation, pressedForActions } from '../../../source/ui/actions/state-actions.ts';
-import { initialState, type Layer, nothingShown, type Shown, type UiState } from '../../../source/ui/layers.ts';
+import { confirmationText, openActionMenu } from '../../../source/ui/actions/state-actions.ts';
+import { emptyLayout, initialState, type Layer, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduce } from '../../../source/ui/state.ts';
-import { isEnabled, isOffered, scopesOf } from '../../../source/ui/state-keys.ts';
+import { isBindingAvailable, isIntentEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
 import { having, healthySnapshot, stopped } from '../../helpers/snapshots.ts';
 import {
   action,
@@ -22,7 +22,7 @@ import { plan } from '../../screens/fake-drills.ts';
 import { viewOf } from '../../screens/screen.ts';
 
 const all: readonly Binding[] = bindings;
-const seen = viewOf();
+const healthyView = viewOf();
 const subjects = [target('patroni1')];
 const dialog = {
   kind: 'action',
@@ -58,16 +58,16 @@ const layers: readonly Layer[] = [
 test('with --read-only, keys that change the stack are unavailable and disabled in every layer', () => {
   const changing = all.filter(({ changes }) => changes === true);
   expect(changing.length).toBeGreaterThan(9);
-  expect(changing.filter((binding) => isOffered(initialState, binding))).toEqual([]);
+  expect(changing.filter((binding) => isBindingAvailable(initialState, binding))).toEqual([]);
   const able: UiState = { ...initialState, actions: true, drills: true };
-  expect(changing.filter((binding) => !isOffered(able, binding))).toEqual([]);
+  expect(changing.filter((binding) => !isBindingAvailable(able, binding))).toEqual([]);
   // Choosing a drill requires the drill menu, which cannot be opened in read-only mode.
   const opening = changing.filter(({ intent }) => intent.ui !== 'choose');
   for (const layer of [null, ...layers]) {
     const state: UiState = { ...initialState, layers: layer === null ? [] : [layer] };
-    expect([layer?.kind, opening.filter(({ intent }) => isEnabled(state, intent))]).toEqual([layer?.kind, []]);
+    expect([layer?.kind, opening.filter(({ intent }) => isIntentEnabled(state, intent))]).toEqual([layer?.kind, []]);
   }
-  expect(isEnabled(initialState, { ui: 'mark' })).toBe(false);
+  expect(isIntentEnabled(initialState, { ui: 'mark' })).toBe(false);
 });
 
 test('row keys work only in panes and in layers that show a row', () => {
@@ -78,12 +78,12 @@ test('row keys work only in panes and in layers that show a row', () => {
   });
   const kinds = (ui: 'mark' | 'actions' | 'act') =>
     [null, ...layers]
-      .filter((layer) => isEnabled(over(layer), ui === 'act' ? { ui, actions: [] } : { ui }))
+      .filter((layer) => isIntentEnabled(over(layer), ui === 'act' ? { ui, actions: [] } : { ui }))
       .map((layer) => layer?.kind ?? null);
   expect(kinds('mark')).toEqual([null]);
   expect(kinds('act')).toEqual([null, 'detail', 'events']);
   expect(kinds('actions')).toEqual([null, 'detail', 'events', 'action-progress']);
-  expect(isEnabled({ ...over(null), pane: 'timeline' }, { ui: 'mark' })).toBe(false);
+  expect(isIntentEnabled({ ...over(null), pane: 'timeline' }, { ui: 'mark' })).toBe(false);
 });
 
 test('text input is active only in filterable menus, prompts and dialogs that require a typed name', () => {
@@ -101,7 +101,7 @@ test('text input is active only in filterable menus, prompts and dialogs that re
 
 test('actions are offered by scope and system, and for several targets only if they support that', () => {
   const ids = (names: readonly string[]) =>
-    offersOn(fakeActions().list(), names.map(target), seen).map((offer) => offer.action.id);
+    offersOn(fakeActions().list(), names.map(target), healthyView).map((offer) => offer.action.id);
   expect(ids(['patroni1'])).toEqual([
     'container.restart',
     'container.stop',
@@ -125,31 +125,31 @@ test('an action skips the targets it is unavailable for, and gives the reason if
   const both = offerOf(restart, [target('etcd1'), target('etcd2')], view);
   expect(both).toMatchObject({ targets: [{ name: 'etcd1' }], why: null, without: [{ why: 'it does not run' }] });
   expect(offerOf(restart, [target('etcd2')], view)).toMatchObject({ why: 'it does not run', without: [] });
-  expect(offerOf(reinitialise, [target('patroni2')], seen)).toMatchObject({ why: 'it leads' });
+  expect(offerOf(reinitialise, [target('patroni2')], healthyView)).toMatchObject({ why: 'it leads' });
 });
 
 test('cluster and stack actions use the name of the cluster or stack as their target', () => {
-  expect(offerOf(rolling, [target('patroni3')], seen)?.targets).toEqual([
+  expect(offerOf(rolling, [target('patroni3')], healthyView)?.targets).toEqual([
     { name: 'patroni', system: 'patroni', member: null, container: null },
   ]);
   const everything = action({ id: 'stack.x', label: 'X', does: 'x', scope: 'stack' });
-  expect(offerOf(everything, [], seen)?.targets).toEqual([
+  expect(offerOf(everything, [], healthyView)?.targets).toEqual([
     { name: 'paws', system: null, member: null, container: null },
   ]);
 });
 
 test('action layers do not stack up', () => {
   const start: UiState = { ...initialState, actions: true };
-  const menu = pressedForActions(start, 'selection', subjects, null);
+  const menu = openActionMenu(start, 'selection', subjects, null);
   const inDialog: UiState = { ...menu, layers: [...menu.layers, dialog] };
-  expect(pressedForActions(inDialog, 'profiles', [], null).layers.map(({ kind }) => kind)).toEqual(['actions']);
-  const watching = pressedForActions(inDialog, 'profiles', [], 'running');
+  expect(openActionMenu(inDialog, 'profiles', [], null).layers.map(({ kind }) => kind)).toEqual(['actions']);
+  const watching = openActionMenu(inDialog, 'profiles', [], 'running');
   expect(watching.layers.map(({ kind }) => kind)).toEqual(['action-progress']);
-  expect(pressedForActions(watching, 'selection', subjects, 'running').layers).toEqual([]);
+  expect(openActionMenu(watching, 'selection', subjects, 'running').layers).toEqual([]);
 });
 
 test('in a dialog, arrows move between choices and page keys scroll; without choices both scroll', () => {
-  const shown: Shown = { ...nothingShown, lines: 30, page: 10 };
+  const shown: ScreenLayout = { ...emptyLayout, lines: 30, page: 10 };
   const two = [
     { id: 'a', label: 'a' },
     { id: 'b', label: 'b' },
@@ -164,6 +164,6 @@ test('in a dialog, arrows move between choices and page keys scroll; without cho
 });
 
 test('confirming a destructive action on several targets requires its name and the target count', () => {
-  expect(confirmation({ action: remove, targets: subjects })).toBe('patroni1');
-  expect(confirmation({ action: remove, targets: [target('etcd1'), target('etcd2')] })).toBe('remove 2');
+  expect(confirmationText({ action: remove, targets: subjects })).toBe('patroni1');
+  expect(confirmationText({ action: remove, targets: [target('etcd1'), target('etcd2')] })).toBe('remove 2');
 });

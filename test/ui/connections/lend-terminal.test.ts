@@ -1,16 +1,16 @@
 import { PassThrough } from 'node:stream';
 import type { ReadStream } from 'node:tty';
 import { expect, test } from 'vitest';
-import { createLending, modesOn, type Suspend } from '../../../source/ui/connections/lend-terminal.ts';
-import { emulator } from '../../helpers/emulator.ts';
+import { createTerminalHandover, type Suspend, uiTerminalModes } from '../../../source/ui/connections/lend-terminal.ts';
+import { createTerminalEmulator } from '../../helpers/emulator.ts';
 
 /** Creates a terminal handover that records each step and runs on an emulated terminal. */
-function lending(paced: Promise<void> | null = null) {
+function recordedHandover(paced: Promise<void> | null = null) {
   const steps: string[] = [];
-  const screen = emulator(40, 10);
+  const screen = createTerminalEmulator(40, 10);
   let written = '';
   const input = new PassThrough();
-  const made = createLending({
+  const made = createTerminalHandover({
     stdin: { pause: () => steps.push('pause') } as unknown as NodeJS.ReadStream,
     stdout: {
       write(text: string) {
@@ -26,7 +26,7 @@ function lending(paced: Promise<void> | null = null) {
       },
       resume: () => steps.push('resume'),
     },
-    modes: modesOn(true),
+    modes: uiTerminalModes(true),
     settings: {
       save() {
         steps.push('save');
@@ -44,7 +44,7 @@ function lending(paced: Promise<void> | null = null) {
 }
 
 test('waits for replies, suspends Ink, pauses input and saves settings, then undoes all of it', async () => {
-  const { lend, lent, suspend, steps } = lending();
+  const { lend, lent, suspend, steps } = recordedHandover();
   await lend(suspend, async () => {
     expect(lent()).toBe(true);
     steps.push('turn');
@@ -54,7 +54,7 @@ test('waits for replies, suspends Ink, pauses input and saves settings, then und
 });
 
 test('restores the terminal when the handed-over code throws', async () => {
-  const { lend, lent, suspend, steps } = lending();
+  const { lend, lent, suspend, steps } = recordedHandover();
   const turn = lend(suspend, async () => {
     throw new Error('no such thing');
   });
@@ -64,7 +64,7 @@ test('restores the terminal when the handed-over code throws', async () => {
 });
 
 test('enables line wrap and disables the mouse during a handover, then restores the modes and resets leftover ones', async () => {
-  const { lend, suspend, screen, written } = lending();
+  const { lend, suspend, screen, written } = recordedHandover();
   let during: readonly string[] = [];
   await lend(suspend, async ({ print }) => {
     during = screen.leftovers();
@@ -81,7 +81,7 @@ test('enables line wrap and disables the mouse during a handover, then restores 
 });
 
 test('reclaim aborts the session and resolves once the screen is restored', async () => {
-  const { lend, reclaim, suspend, steps } = lending();
+  const { lend, reclaim, suspend, steps } = recordedHandover();
   expect(reclaim()).toBeNull();
   const begun = Promise.withResolvers<void>();
   const turn = lend(suspend, async ({ signal }) => {
@@ -96,7 +96,7 @@ test('reclaim aborts the session and resolves once the screen is restored', asyn
 
 test('reclaim cancels a handover that has not started yet', async () => {
   const answered = Promise.withResolvers<void>();
-  const { lend, reclaim, suspend, steps } = lending(answered.promise);
+  const { lend, reclaim, suspend, steps } = recordedHandover(answered.promise);
   const turn = lend(suspend, async () => {
     steps.push('turn');
   });
@@ -107,7 +107,7 @@ test('reclaim cancels a handover that has not started yet', async () => {
 });
 
 test('seize restores the terminal immediately and only once', async () => {
-  const { lend, seize, suspend, steps } = lending();
+  const { lend, seize, suspend, steps } = recordedHandover();
   await lend(suspend, async () => {
     seize();
     seize();
@@ -119,7 +119,7 @@ test('seize restores the terminal immediately and only once', async () => {
 
 test('the wait for Enter also ends on Ctrl+C or reclaim', async () => {
   for (const how of ['enter', 'interrupt', 'reclaim'] as const) {
-    const { lend, suspend, input, interrupted, reclaim } = lending();
+    const { lend, suspend, input, interrupted, reclaim } = recordedHandover();
     const waiting = Promise.withResolvers<void>();
     const turn = lend(suspend, async ({ entered }) => {
       const done = entered();
@@ -136,7 +136,7 @@ test('the wait for Enter also ends on Ctrl+C or reclaim', async () => {
 });
 
 test('a second handover waits until the screen is restored from the first', async () => {
-  const { lend, suspend, steps } = lending();
+  const { lend, suspend, steps } = recordedHandover();
   await Promise.all([
     lend(suspend, async () => {
       steps.push('one');

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import type { StackEvent } from '../../../source/base/events.ts';
-import type { View } from '../../../source/monitor/types.ts';
+import type { StackView } from '../../../source/monitor/types.ts';
 import type { PaneId } from '../../../source/systems/kit/pane.ts';
 import { subjectsOf } from '../../../source/ui/detail/subject.ts';
-import { initialState, nothingShown, type Shown, type UiState } from '../../../source/ui/layers.ts';
-import { openedLog } from '../../../source/ui/logs/state-logs.ts';
+import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import { openLogLayer } from '../../../source/ui/logs/state-logs.ts';
 import { eventOf } from '../../helpers/events.ts';
 import { container, having, healthySnapshot, missing, now } from '../../helpers/snapshots.ts';
 import { viewOf } from '../../screens/screen.ts';
@@ -17,9 +17,14 @@ const base = healthySnapshot();
 const view = viewOf(base, events);
 const patroni2 = { name: 'patroni2', system: 'patroni', member: 'patroni2', container: 'paws-patroni2-1' };
 
-const at = (pane: PaneId, keys: readonly string[], change: Partial<UiState> = {}, seen: View | null = view) => {
-  const shown: Shown = { ...nothingShown, keys };
-  return subjectsOf({ ...initialState, pane, ...change }, shown, seen);
+const at = (
+  pane: PaneId,
+  keys: readonly string[],
+  change: Partial<UiState> = {},
+  currentView: StackView | null = view,
+) => {
+  const shown: ScreenLayout = { ...emptyLayout, keys };
+  return subjectsOf({ ...initialState, pane, ...change }, shown, currentView);
 };
 
 test('a row in any pane resolves to its container, and to a member if it is one', () => {
@@ -48,7 +53,7 @@ test('an open layer takes precedence over the pane and its marks', () => {
   const detail = { kind: 'detail', pane: 'patroni', key: 'patroni:patroni2', top: 0, filter: '' } as const;
   expect(at('etcd', [], { ...marks, layers: [detail] })).toEqual([patroni2]);
   const log = (services: readonly string[] | null) =>
-    subjectsOf(openedLog({ ...initialState, ...marks }, services, null), nothingShown, view);
+    subjectsOf(openLogLayer({ ...initialState, ...marks }, services, null), emptyLayout, view);
   expect(log(['patroni2'])).toEqual([patroni2]);
   expect(log(['patroni2', 'etcd1'])).toEqual([]);
   expect(log(null)).toEqual([]);

@@ -1,16 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import type { Intent } from '../../../source/keys/types.ts';
-import { confirmed, healed, targetNames } from '../../../source/ui/drills/state-drills.ts';
-import { initialState, nothingShown, type Shown, type UiState } from '../../../source/ui/layers.ts';
+import { confirmDrill, targetNames, withHealStage } from '../../../source/ui/drills/state-drills.ts';
+import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { reduce } from '../../../source/ui/state.ts';
-import { isEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
+import { isIntentEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
 import { cascade, notReady, plan, redisKill } from '../../screens/fake-drills.ts';
 
-const shown: Shown = { ...nothingShown, plans: [plan(), notReady, redisKill], lines: 30, page: 10 };
-const running: Shown = { ...shown, drill: 'running' };
-const over: Shown = { ...shown, drill: 'done' };
+const shown: ScreenLayout = { ...emptyLayout, plans: [plan(), notReady, redisKill], lines: 30, page: 10 };
+const running: ScreenLayout = { ...shown, drill: 'running' };
+const finished: ScreenLayout = { ...shown, drill: 'done' };
 const start: UiState = { ...initialState, drills: true };
-const press = (state: UiState, on: Shown, ...intents: readonly Intent['ui'][]): UiState =>
+const press = (state: UiState, on: ScreenLayout, ...intents: readonly Intent['ui'][]): UiState =>
   intents.reduce((before, ui) => reduce(before, { ui } as Intent, on), state);
 const kinds = (state: UiState) => state.layers.map(({ kind }) => kind);
 
@@ -28,20 +28,20 @@ describe('!', () => {
   });
 
   test("shows a finished drill's result first and then the menu", () => {
-    expect(kinds(press(start, over, 'break'))).toEqual(['drill']);
+    expect(kinds(press(start, finished, 'break'))).toEqual(['drill']);
     for (const leaving of ['back', 'quit', 'break'] as const) {
-      expect([leaving, kinds(press(start, over, 'break', leaving))]).toEqual([leaving, ['drills']]);
+      expect([leaving, kinds(press(start, finished, 'break', leaving))]).toEqual([leaving, ['drills']]);
     }
   });
 });
 
 test('drill keys are enabled only when drills are available', () => {
   for (const ui of ['break', 'heal'] as const) {
-    expect([ui, isEnabled(initialState, { ui })]).toEqual([ui, false]);
-    expect([ui, isEnabled(start, { ui })]).toEqual([ui, true]);
+    expect([ui, isIntentEnabled(initialState, { ui })]).toEqual([ui, false]);
+    expect([ui, isIntentEnabled(start, { ui })]).toEqual([ui, true]);
   }
-  expect(isEnabled(start, { ui: 'choose' })).toBe(false);
-  expect(isEnabled(press(start, shown, 'break'), { ui: 'choose' })).toBe(true);
+  expect(isIntentEnabled(start, { ui: 'choose' })).toBe(false);
+  expect(isIntentEnabled(press(start, shown, 'break'), { ui: 'choose' })).toBe(true);
 });
 
 test('key scopes follow the top layer, and text input is active only where text is typed', () => {
@@ -58,7 +58,7 @@ test('key scopes follow the top layer, and text input is active only where text 
 test('the menu keeps its selected drill when plans change, and falls back to the first if it disappears', () => {
   const menu = reduce(press(start, shown, 'break'), { ui: 'jump', to: 'last' }, shown);
   expect(menu.layers.at(-1)).toMatchObject({ drill: 'redis-master-kill' });
-  const fewer: Shown = { ...shown, plans: [redisKill, plan()] };
+  const fewer: ScreenLayout = { ...shown, plans: [redisKill, plan()] };
   expect(reduce(menu, { ui: 'move', by: 1 }, fewer).layers.at(-1)).toMatchObject({ drill: 'patroni-leader-kill' });
   expect(press(menu, { ...shown, plans: [plan()] }, 'choose').layers.at(-1)).toMatchObject({
     plan: { drill: { id: 'patroni-leader-kill' } },
@@ -67,7 +67,7 @@ test('the menu keeps its selected drill when plans change, and falls back to the
 });
 
 describe('Enter in the confirmation dialog', () => {
-  const asking = (typed: string): UiState => ({
+  const withConfirmDialog = (typed: string): UiState => ({
     ...start,
     layers: [
       { kind: 'drills', drill: null, filter: '' },
@@ -77,7 +77,7 @@ describe('Enter in the confirmation dialog', () => {
 
   test('starts the confirmed drill with its current plan', () => {
     const now = plan({ tolerance: {} });
-    const { state, start: started } = confirmed(asking('patroni2'), now);
+    const { state, start: started } = confirmDrill(withConfirmDialog('patroni2'), now);
     expect(started).toBe(now);
     expect(kinds(state)).toEqual(['drill']);
   });
@@ -91,7 +91,7 @@ describe('Enter in the confirmation dialog', () => {
       ['patroni2', plan({ missing: ['no'] }), { plan: { missing: ['no'] } }],
       ['patroni2', undefined, { trouble: { kind: 'refused' } }],
     ] as const) {
-      const { state, start: started } = confirmed(asking(typed), now);
+      const { state, start: started } = confirmDrill(withConfirmDialog(typed), now);
       expect(started).toBeNull();
       expect(state.layers.at(-1)).toMatchObject({ kind: 'confirm', ...expected });
     }
@@ -99,23 +99,26 @@ describe('Enter in the confirmation dialog', () => {
 
   test('treats a recreated container with the same name as a different target', () => {
     const { breaks } = plan();
-    const anew = breaks.map((each) => ({ ...each, targets: each.targets.map((t) => ({ ...t, containerId: 'new' })) }));
-    expect(confirmed(asking('patroni2'), plan({ breaks: anew })).start).toBeNull();
+    const recreated = breaks.map((each) => ({
+      ...each,
+      targets: each.targets.map((t) => ({ ...t, containerId: 'new' })),
+    }));
+    expect(confirmDrill(withConfirmDialog('patroni2'), plan({ breaks: recreated })).start).toBeNull();
   });
 });
 
 test('q on the overview asks for confirmation during a drill; q again quits and Esc cancels', () => {
-  const asked = press(start, running, 'quit');
-  expect([kinds(asked), asked.ended]).toEqual([['leave'], false]);
-  expect(press(asked, running, 'quit').ended).toBe(true);
-  expect([kinds(press(asked, running, 'back')), press(asked, running, 'back').ended]).toEqual([[], false]);
-  expect(press(start, over, 'quit').ended).toBe(true);
-  expect(isEnabled(asked, { ui: 'accept' })).toBe(false);
+  const prompted = press(start, running, 'quit');
+  expect([kinds(prompted), prompted.ended]).toEqual([['leave'], false]);
+  expect(press(prompted, running, 'quit').ended).toBe(true);
+  expect([kinds(press(prompted, running, 'back')), press(prompted, running, 'back').ended]).toEqual([[], false]);
+  expect(press(start, finished, 'quit').ended).toBe(true);
+  expect(isIntentEnabled(prompted, { ui: 'accept' })).toBe(false);
 });
 
 test('a heal result is ignored if its dialog was already closed', () => {
-  expect(healed(start, 'done', ['x'])).toEqual(start);
-  expect(healed(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
+  expect(withHealStage(start, 'done', ['x'])).toEqual(start);
+  expect(withHealStage(press(start, shown, 'heal'), 'done', ['x']).layers).toEqual([
     { kind: 'heal', stage: 'done', said: ['x'] },
   ]);
 });

@@ -2,7 +2,7 @@ import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { clipboardSequence, clippingOf, setClipboard } from '../../../source/ui/logs/log-clipboard.ts';
+import { clipboardSequence, fitToClipboard, setClipboard } from '../../../source/ui/logs/log-clipboard.ts';
 
 const decoded = (base64: string) => Buffer.from(base64, 'base64').toString();
 const plain = (text: string) => `\x1b]52;c;${Buffer.from(text).toString('base64')}\x07`;
@@ -30,12 +30,12 @@ test('GNU screen gets the sequence in chunks shorter than its limit', () => {
 });
 
 test('oversized text is cut at a line boundary, or at a character boundary if it is one line', () => {
-  expect(clippingOf(['a', 'b'])).toEqual({ text: 'a\nb', lines: 2, cut: false });
-  expect(clippingOf([])).toEqual({ text: '', lines: 0, cut: false });
-  const many = clippingOf(Array.from({ length: 100 }, () => 'x'.repeat(999)));
+  expect(fitToClipboard(['a', 'b'])).toEqual({ text: 'a\nb', lines: 2, cut: false });
+  expect(fitToClipboard([])).toEqual({ text: '', lines: 0, cut: false });
+  const many = fitToClipboard(Array.from({ length: 100 }, () => 'x'.repeat(999)));
   expect([many.lines, many.cut, many.text.length]).toEqual([55, true, 54_999]);
   for (const before of ['', 'a', 'ab']) {
-    const { text, lines, cut } = clippingOf([before + '✓'.repeat(30_000)]);
+    const { text, lines, cut } = fitToClipboard([before + '✓'.repeat(30_000)]);
     expect([lines, cut, text.replaceAll('✓', '')]).toEqual([1, true, before]);
     expect(Buffer.from(text).toString('base64').length).toBeLessThanOrEqual(74_000);
     expect(Buffer.byteLength(text)).toBeGreaterThan(55_490);

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import type { Intent } from '../../../source/keys/types.ts';
-import type { Finder, Logs } from '../../../source/logs/types.ts';
-import { initialState, nothingShown, type Shown, type UiState } from '../../../source/ui/layers.ts';
+import type { LogFinder, LogPipeline } from '../../../source/logs/types.ts';
+import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
 import { logEffects } from '../../../source/ui/logs/log-effects.ts';
 import { logWindow } from '../../../source/ui/logs/log-window.ts';
 import { logOf } from '../../../source/ui/logs/state-logs.ts';
-import { insert, reduce } from '../../../source/ui/state.ts';
+import { insertText, reduce } from '../../../source/ui/state.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { type FakeLine, fakeLogs } from '../../screens/fake-logs.ts';
 
@@ -13,7 +13,7 @@ const lines = (texts: readonly string[], newest = 0): FakeLine[] =>
   texts.map((text, index) => ({ ago: newest + (texts.length - index) * 10, service: 'etcd1', text }));
 
 /** Wires the effects and the reducer together as the app does, and opens an unfiltered log of all services. */
-function surroundings(logs: Logs) {
+function setUp(logs: LogPipeline) {
   let state: UiState = { ...initialState, logs: true };
   const written: string[] = [];
   const change = (next: UiState): void => {
@@ -29,13 +29,13 @@ function surroundings(logs: Logs) {
     env: {},
     folder: () => '/nowhere',
   });
-  const shown = (): Shown => {
+  const shown = (): ScreenLayout => {
     const matches = (slot: number) => logs.finder.matches(slot);
     const window = logWindow(logs.buffer, { sources: null, levels: null, matches, context: null });
     const ids = Array.from({ length: Math.min(10, logs.buffer.size) }, (_, row) =>
       logs.buffer.idOf(logs.buffer.slotAt(logs.buffer.size - Math.min(10, logs.buffer.size) + row)),
     );
-    return { ...nothingShown, log: { ids, ...window.shown }, services: ['etcd1', 'redis1'] };
+    return { ...emptyLayout, log: { ids, ...window.shown }, services: ['etcd1', 'redis1'] };
   };
   const press = (...intents: readonly (Intent | Intent['ui'])[]): void => {
     for (const each of intents) {
@@ -46,7 +46,7 @@ function surroundings(logs: Logs) {
   press('logs');
   return {
     press,
-    type: (text: string) => change(insert(state, text)),
+    type: (text: string) => change(insertText(state, text)),
     written,
     reach: () => effects.reach(shown()),
     goal: (at: number) => change({ ...state, logGoal: at }),
@@ -61,14 +61,14 @@ const copied = (written: readonly string[]) =>
 
 test('streams follow the selected services and stop when the log closes', () => {
   const logs = fakeLogs(lines(['x']), { services: ['etcd1', 'redis1'] });
-  const { press } = surroundings(logs);
+  const { press } = setUp(logs);
   press('log-services', 'accept', 'log-wrap', 'log-follow', 'logs', 'logs');
   expect(logs.chosen).toEqual([null, ['etcd1'], [], null]);
 });
 
 test('opening logs from the events screen replaces a log that is already open below it', () => {
   const logs = fakeLogs(lines(['x']), { services: ['etcd1', 'redis1'] });
-  const { press, state, log } = surroundings(logs);
+  const { press, state, log } = setUp(logs);
   press('log-services', 'accept', 'events', 'log-jump');
   expect(state().layers.map(({ kind }) => kind)).toEqual(['events', 'log']);
   expect([log()?.services, logs.chosen.at(-1)]).toEqual([null, null]);
@@ -79,8 +79,8 @@ test('opening logs from the events screen replaces a log that is already open be
 test('every keystroke updates the search, and closing the log clears it', () => {
   const searched: (string | null)[] = [];
   const fake = fakeLogs(lines(['x']));
-  const finder: Finder = { ...fake.finder, search: (pattern) => searched.push(pattern) };
-  const { press, type } = surroundings({ ...fake, finder });
+  const finder: LogFinder = { ...fake.finder, search: (pattern) => searched.push(pattern) };
+  const { press, type } = setUp({ ...fake, finder });
   press('filter');
   type('a');
   type('b');
@@ -90,7 +90,7 @@ test('every keystroke updates the search, and closing the log clears it', () => 
 
 test('new lines are counted from when following was paused', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']));
-  const { press, log } = surroundings(logs);
+  const { press, log } = setUp(logs);
   press({ ui: 'move', by: -1 });
   expect(log()?.pausedAt).toBe(3);
   logs.put(lines(['d'], -100));
@@ -102,8 +102,8 @@ test('new lines are counted from when following was paused', () => {
 
 test('reports "no match yet" while the search is still running', () => {
   const fake = fakeLogs(lines(['a']));
-  const going = { pattern: 'zz', hits: 0, tested: 0, total: 1, caughtUp: false, trouble: null };
-  const { press, type, said } = surroundings({ ...fake, finder: { ...fake.finder, state: going } });
+  const runningSearch = { pattern: 'zz', hits: 0, tested: 0, total: 1, caughtUp: false, trouble: null };
+  const { press, type, said } = setUp({ ...fake, finder: { ...fake.finder, state: runningSearch } });
   press('filter');
   type('zz');
   press('accept', { ui: 'log-hit', by: 1 });
@@ -112,7 +112,7 @@ test('reports "no match yet" while the search is still running', () => {
 
 test('marked lines are copied in log order with their original text', () => {
   const logs = fakeLogs(lines(['one', '\x1b[31mtwo', 'three']));
-  const { press, written, said } = surroundings(logs);
+  const { press, written, said } = setUp(logs);
   press('log-follow', 'log-mark', { ui: 'move', by: -2 }, 'log-mark', 'log-copy');
   expect(copied(written)).toEqual(['one\nthree']);
   expect(said()).toMatch(/^copied 2 lines/);
@@ -122,7 +122,7 @@ test('marked lines are copied in log order with their original text', () => {
 
 test('a copy that exceeds the terminal limit is truncated, with a message', () => {
   const logs = fakeLogs(lines(Array.from({ length: 80 }, () => 'x'.repeat(999))));
-  const { press, written, said } = surroundings(logs);
+  const { press, written, said } = setUp(logs);
   press({ ui: 'jump', to: 'first' });
   for (let line = 0; line < 80; line += 1) press('log-mark');
   press('log-copy');
@@ -132,7 +132,7 @@ test('a copy that exceeds the terminal limit is truncated, with a message', () =
 
 test('evicted marks or an empty log produce a message instead of an empty copy or file', () => {
   const logs = fakeLogs(lines(['old']), { bounds: { lines: 2, bytes: 1_000_000 } });
-  const { press, written, said } = surroundings(logs);
+  const { press, written, said } = setUp(logs);
   press('log-follow', 'log-mark');
   logs.put(lines(['a', 'b', 'c'], -1_000));
   press('log-copy');
@@ -143,7 +143,7 @@ test('evicted marks or an empty log produce a message instead of an empty copy o
 
 test('the requested time stays pending until the backlog has been read', () => {
   const logs = fakeLogs([], { services: ['etcd1'], states: { etcd1: 'reading' } });
-  const { goal, reach, state, log } = surroundings(logs);
+  const { goal, reach, state, log } = setUp(logs);
   const at = (ago: number) => now - ago;
   goal(at(5_000));
   reach();
@@ -167,7 +167,7 @@ test('once the backlog is read, the log moves to the requested time or gives up 
     [-60_000, null],
   ] as const) {
     const logs = fakeLogs(lines(['a', 'b', 'c'], 5), { services: ['etcd1'] });
-    const { goal, reach, state, log } = surroundings(logs);
+    const { goal, reach, state, log } = setUp(logs);
     goal(now - ago);
     reach();
     const cursor = log()?.cursor ?? null;
@@ -177,7 +177,7 @@ test('once the backlog is read, the log moves to the requested time or gives up 
 
 test('backlog lines do not count as new, and a time before the oldest line is reported', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']), { services: ['etcd1'] });
-  const { goal, reach, said, log } = surroundings(logs);
+  const { goal, reach, said, log } = setUp(logs);
   goal(now - 3_600_000);
   reach();
   expect([log()?.pausedAt, said()]).toEqual([3, expect.stringMatching(/^what is kept begins at /)]);
@@ -185,7 +185,7 @@ test('backlog lines do not count as new, and a time before the oldest line is re
 
 test('moving the cursor cancels the pending jump to a time', () => {
   const logs = fakeLogs(lines(['a', 'b', 'c']), { states: { etcd1: 'reading' } });
-  const { goal, reach, press, state } = surroundings(logs);
+  const { goal, reach, press, state } = setUp(logs);
   goal(now - 60_000);
   reach();
   press({ ui: 'move', by: 1 });

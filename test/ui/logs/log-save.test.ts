@@ -2,15 +2,21 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, wri
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createBuffer } from '../../../source/logs/buffer.ts';
-import type { LogBuffer, Source } from '../../../source/logs/types.ts';
-import { copyLines, pathOf, proposedPath, saveLines, savingFailed } from '../../../source/ui/logs/log-save.ts';
-import type { LogShown } from '../../../source/ui/logs/log-types.ts';
+import { createLogBuffer } from '../../../source/logs/buffer.ts';
+import type { LogBuffer, LogSource } from '../../../source/logs/types.ts';
+import {
+  copyLines,
+  describeSaveError,
+  proposedPath,
+  resolveTypedPath,
+  saveLines,
+} from '../../../source/ui/logs/log-save.ts';
+import type { LogLayout } from '../../../source/ui/logs/log-types.ts';
 import { logWindow } from '../../../source/ui/logs/log-window.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.parse('2026-11-23T21:04:11.123Z');
-const sources: readonly Source[] = [{ index: 0, container: 'paws-etcd1-1', service: 'etcd1' }];
+const sources: readonly LogSource[] = [{ index: 0, container: 'paws-etcd1-1', service: 'etcd1' }];
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'paws-save-'));
@@ -18,8 +24,8 @@ function folder(): string {
   return path;
 }
 
-function filled(lines: readonly string[], bound = 200_000): { buffer: LogBuffer; shown: LogShown } {
-  const buffer = createBuffer({ lines: bound, bytes: 64_000_000 });
+function filled(lines: readonly string[], bound = 200_000): { buffer: LogBuffer; shown: LogLayout } {
+  const buffer = createLogBuffer({ lines: bound, bytes: 64_000_000 });
   add(buffer, lines, 0);
   const everything = { sources: null, levels: null, matches: null, context: null };
   return { buffer, shown: { ids: [], ...logWindow(buffer, everything).shown } };
@@ -112,27 +118,27 @@ test('lines evicted during the save are included, and lines added during it are 
 test('suggests a path in a writable directory and resolves typed paths', () => {
   expect(proposedPath(now, '/', '/elsewhere')).toBe('/paws-logs-20261123-210411.log');
   expect(proposedPath(now, '/proc/nothing', '/elsewhere')).toBe('/elsewhere/paws-logs-20261123-210411.log');
-  expect(pathOf(' ~/a.log ', '/here', '/home/me')).toBe('/home/me/a.log');
-  expect(pathOf('b/a.log', '/here', '/home/me')).toBe('/here/b/a.log');
-  expect(pathOf('/tmp/a.log', '/here', '/home/me')).toBe('/tmp/a.log');
+  expect(resolveTypedPath(' ~/a.log ', '/here', '/home/me')).toBe('/home/me/a.log');
+  expect(resolveTypedPath('b/a.log', '/here', '/home/me')).toBe('/here/b/a.log');
+  expect(resolveTypedPath('/tmp/a.log', '/here', '/home/me')).toBe('/tmp/a.log');
 });
 
 test('saving to a directory fails without creating a numbered file next to it', async () => {
   const inside = join(folder(), 'logs');
   mkdirSync(inside);
   const error = await save(inside, filled(['x'])).catch((thrown: unknown) => thrown);
-  expect(savingFailed(error, inside)).toBe(`not saved to ${inside}: it is a folder`);
+  expect(describeSaveError(error, inside)).toBe(`not saved to ${inside}: it is a folder`);
   expect(existsSync(`${inside}-1`)).toBe(false);
 });
 
 test('save errors are reported as readable messages', async () => {
   const here = folder();
-  for (const [path, said] of [
+  for (const [path, message] of [
     [join(here, 'none', 'a.log'), `not saved: there is no folder ${join(here, 'none')}`],
     [join(here, 'x'.repeat(300)), `not saved to ${join(here, 'x'.repeat(300))}: the name is too long`],
   ] as const) {
     const error = await save(path, filled(['x'])).catch((thrown: unknown) => thrown);
-    expect(savingFailed(error, path)).toBe(said);
+    expect(describeSaveError(error, path)).toBe(message);
     expect(existsSync(path)).toBe(false);
   }
 });

@@ -1,20 +1,20 @@
 import { describe, expect, test } from 'vitest';
 import type { Intent } from '../../../source/keys/types.ts';
-import type { LineId } from '../../../source/logs/types.ts';
-import { initialState, nothingShown, type Shown, type UiState } from '../../../source/ui/layers.ts';
-import type { LogLayer, LogShown } from '../../../source/ui/logs/log-types.ts';
-import { logOf, openedLog, told } from '../../../source/ui/logs/state-logs.ts';
-import { insert, reduce } from '../../../source/ui/state.ts';
-import { isEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
+import type { LogLineId } from '../../../source/logs/types.ts';
+import { emptyLayout, initialState, type ScreenLayout, type UiState } from '../../../source/ui/layers.ts';
+import type { LogLayer, LogLayout } from '../../../source/ui/logs/log-types.ts';
+import { logOf, openLogLayer, withLogMessage } from '../../../source/ui/logs/state-logs.ts';
+import { insertText, reduce } from '../../../source/ui/state.ts';
+import { isIntentEnabled, scopesOf } from '../../../source/ui/state-keys.ts';
 
-const id = (position: number): LineId => ({ slot: position, seq: position + 1 });
-const at = ({ slot }: LineId) => slot;
+const id = (position: number): LogLineId => ({ slot: position, seq: position + 1 });
+const at = ({ slot }: LogLineId) => slot;
 
 /** Lines `from` to `to`, one second apart. The ten ending at `bottom` are on screen, and those in `hits` match. */
 type Lines = { from?: number; to?: number; bottom?: number; hits?: readonly number[] };
-function linesShown({ from = 0, to = 99, bottom = to, hits = [] }: Lines = {}): LogShown {
+function linesShown({ from = 0, to = 99, bottom = to, hits = [] }: Lines = {}): LogLayout {
   const within = (position: number) => Math.max(from, Math.min(to, position));
-  const where = (line: LineId | null) => (line === null ? to : within(at(line)));
+  const where = (line: LogLineId | null) => (line === null ? to : within(at(line)));
   return {
     ids: Array.from({ length: 10 }, (_, row) => id(bottom - 9 + row)),
     step: (line, by) => id(within(where(line) + by)),
@@ -31,18 +31,18 @@ function linesShown({ from = 0, to = 99, bottom = to, hits = [] }: Lines = {}): 
   };
 }
 
-const shown: Shown = {
-  ...nothingShown,
+const shown: ScreenLayout = {
+  ...emptyLayout,
   panes: ['etcd'],
   log: linesShown(),
   services: ['etcd1', 'redis1', 'redis2'],
   lines: 6,
 };
-const hits: Shown = { ...shown, log: linesShown({ hits: [10, 50, 95] }) };
-const open = openedLog({ ...initialState, logs: true }, null, null);
+const hits: ScreenLayout = { ...shown, log: linesShown({ hits: [10, 50, 95] }) };
+const open = openLogLayer({ ...initialState, logs: true }, null, null);
 const intentOf = (intent: Intent | string): Intent =>
   typeof intent === 'string' ? ({ ui: intent } as Intent) : intent;
-const pressOn = (on: Shown, state: UiState, ...intents: readonly (Intent | string)[]): UiState =>
+const pressOn = (on: ScreenLayout, state: UiState, ...intents: readonly (Intent | string)[]): UiState =>
   intents.reduce<UiState>((before, intent) => reduce(before, intentOf(intent), on), state);
 const press = (state: UiState, ...intents: readonly (Intent | string)[]) => pressOn(shown, state, ...intents);
 const log = (state: UiState): LogLayer => {
@@ -96,14 +96,14 @@ describe('following', () => {
 
   test('moving from an evicted line continues at the oldest line', () => {
     const old = press(open, { ui: 'jump', to: 'first' });
-    const later: Shown = { ...shown, log: linesShown({ from: 40, to: 140, bottom: 49 }) };
+    const later: ScreenLayout = { ...shown, log: linesShown({ from: 40, to: 140, bottom: 49 }) };
     expect(cursor(pressOn(later, old, down))).toBe(41);
     expect(cursor(pressOn(later, old, up))).toBe(40);
   });
 });
 
 describe('a search', () => {
-  const typed = insert(press(open, 'filter'), 'ERR');
+  const typed = insertText(press(open, 'filter'), 'ERR');
 
   test('is kept by Enter; Esc clears it first, then the marks, then closes the log', () => {
     expect([typed.typing, log(typed).filter, scopesOf(typed)]).toEqual([
@@ -142,17 +142,17 @@ describe('a search', () => {
   test('scrolls to a match on Enter if the log is paused, and keeps following otherwise', () => {
     expect(cursor(pressOn(hits, typed, 'accept'))).toBeNull();
     const stopped = pressOn(hits, open, { ui: 'jump', to: 'first' }, 'filter');
-    expect(cursor(pressOn(hits, insert(stopped, 'ERR'), 'accept'))).toBe(10);
+    expect(cursor(pressOn(hits, insertText(stopped, 'ERR'), 'accept'))).toBe(10);
   });
 
   test('has its keys enabled only while there is a pattern', () => {
     for (const ui of ['log-hit', 'log-only'] as const) {
-      expect([ui, isEnabled(open, { ui, by: 1 } as Intent)]).toEqual([ui, false]);
-      expect([ui, isEnabled(typed, { ui, by: 1 } as Intent)]).toEqual([ui, true]);
+      expect([ui, isIntentEnabled(open, { ui, by: 1 } as Intent)]).toEqual([ui, false]);
+      expect([ui, isIntentEnabled(typed, { ui, by: 1 } as Intent)]).toEqual([ui, true]);
     }
-    expect(isEnabled(typed, { ui: 'log-context', by: 1 })).toBe(false);
+    expect(isIntentEnabled(typed, { ui: 'log-context', by: 1 })).toBe(false);
     const only = press(typed, 'log-only');
-    expect(isEnabled(only, { ui: 'log-context', by: 1 })).toBe(true);
+    expect(isIntentEnabled(only, { ui: 'log-context', by: 1 })).toBe(true);
     expect(log(press(only, 'erase-all')).only).toBe(false);
   });
 
@@ -174,7 +174,7 @@ describe('display options', () => {
 
   test('persist when the log is closed and reopened', () => {
     const state = press(open, 'log-wrap', 'log-raw', 'log-ansi', 'quit');
-    expect(openedLog(state, null, null).logLook).toMatchObject({ wrap: true, raw: true, ansi: false });
+    expect(openLogLayer(state, null, null).logLook).toMatchObject({ wrap: true, raw: true, ansi: false });
   });
 
   test('horizontal scrolling is disabled while lines are wrapped', () => {
@@ -183,7 +183,11 @@ describe('display options', () => {
     expect(log(press(open, right, right)).shift).toBe(32);
     expect(log(press(open, right, left, left)).shift).toBe(0);
     const wrapped = press(open, right, 'log-wrap');
-    expect([log(wrapped).shift, isEnabled(wrapped, right), isEnabled(open, right)]).toEqual([0, false, true]);
+    expect([log(wrapped).shift, isIntentEnabled(wrapped, right), isIntentEnabled(open, right)]).toEqual([
+      0,
+      false,
+      true,
+    ]);
   });
 });
 
@@ -216,18 +220,18 @@ describe('checkbox menus', () => {
   });
 
   test('a selected service that is not listed stays selected', () => {
-    const elsewhere = openedLog({ ...initialState, logs: true }, ['gone'], null);
+    const elsewhere = openLogLayer({ ...initialState, logs: true }, ['gone'], null);
     expect(log(press(elsewhere, 'log-services', 'toggle')).services).toEqual(['etcd1', 'gone']);
   });
 
   test('only the menu keys are enabled in a menu, and they are disabled outside it', () => {
-    expect([isEnabled(open, { ui: 'toggle' }), isEnabled(open, { ui: 'all' })]).toEqual([false, false]);
+    expect([isIntentEnabled(open, { ui: 'toggle' }), isIntentEnabled(open, { ui: 'all' })]).toEqual([false, false]);
     const menu = press(open, 'log-levels');
-    expect([isEnabled(menu, { ui: 'toggle' }), isEnabled(menu, { ui: 'log-copy' }), scopesOf(menu)[0]]).toEqual([
-      true,
-      false,
-      'dialog',
-    ]);
+    expect([
+      isIntentEnabled(menu, { ui: 'toggle' }),
+      isIntentEnabled(menu, { ui: 'log-copy' }),
+      scopesOf(menu)[0],
+    ]).toEqual([true, false, 'dialog']);
   });
 });
 
@@ -238,34 +242,38 @@ test('Space marks consecutive lines and unmarks a marked one', () => {
 });
 
 test('display options that may have no visible effect are confirmed with a message', () => {
-  const said = (...keys: Parameters<typeof press>[1][]) =>
+  const messages = (...keys: Parameters<typeof press>[1][]) =>
     keys.map((key, index) => log(press(open, ...keys.slice(0, index + 1))).said ?? String(key));
-  expect(said('log-raw', 'log-raw')).toEqual(['lines as they were written', 'lines taken apart']);
-  expect(said('log-ansi', 'log-ansi')).toEqual(['colours of lines left out', 'colours of lines kept']);
+  expect(messages('log-raw', 'log-raw')).toEqual(['lines as they were written', 'lines taken apart']);
+  expect(messages('log-ansi', 'log-ansi')).toEqual(['colours of lines left out', 'colours of lines kept']);
 });
 
 test('the next key press or typed text clears the message', () => {
-  const said = told(open, 'copied the line');
-  expect(log(press(said, 'log-wrap')).said).toBeNull();
-  expect(log(insert(said, 'x')).said).toBeNull();
+  const messages = withLogMessage(open, 'copied the line');
+  expect(log(press(messages, 'log-wrap')).said).toBeNull();
+  expect(log(insertText(messages, 'x')).said).toBeNull();
 });
 
 test('log keys are disabled when logs are unavailable', () => {
   const timeline: UiState = { ...initialState, pane: 'timeline' };
   for (const ui of ['logs', 'log-jump', 'log-copy', 'log-follow'] as const) {
-    expect([ui, isEnabled(timeline, { ui })]).toEqual([ui, false]);
+    expect([ui, isIntentEnabled(timeline, { ui })]).toEqual([ui, false]);
   }
-  expect(isEnabled({ ...timeline, logs: true }, { ui: 'log-jump' })).toBe(true);
-  expect(isEnabled({ ...initialState, logs: true }, { ui: 'log-jump' })).toBe(false);
-  expect(isEnabled({ ...initialState, logs: true }, { ui: 'logs' })).toBe(true);
+  expect(isIntentEnabled({ ...timeline, logs: true }, { ui: 'log-jump' })).toBe(true);
+  expect(isIntentEnabled({ ...initialState, logs: true }, { ui: 'log-jump' })).toBe(false);
+  expect(isIntentEnabled({ ...initialState, logs: true }, { ui: 'logs' })).toBe(true);
 });
 
 test('the time prompt accepts text and disables the movement keys', () => {
-  const asked = insert(press(open, 'log-time'), '-1x');
-  expect(asked.layers.at(-1)).toEqual({ kind: 'log-time', typed: '-1x', trouble: null });
-  expect(press(asked, 'erase').layers.at(-1)).toMatchObject({ typed: '-1' });
-  expect([scopesOf(asked)[0], isEnabled(asked, up), isEnabled(asked, { ui: 'accept' })]).toEqual(['text', false, true]);
-  expect(press(asked, 'back').layers).toEqual(open.layers);
+  const prompt = insertText(press(open, 'log-time'), '-1x');
+  expect(prompt.layers.at(-1)).toEqual({ kind: 'log-time', typed: '-1x', trouble: null });
+  expect(press(prompt, 'erase').layers.at(-1)).toMatchObject({ typed: '-1' });
+  expect([scopesOf(prompt)[0], isIntentEnabled(prompt, up), isIntentEnabled(prompt, { ui: 'accept' })]).toEqual([
+    'text',
+    false,
+    true,
+  ]);
+  expect(press(prompt, 'back').layers).toEqual(open.layers);
 });
 
 test('switching panes closes the log', () => {

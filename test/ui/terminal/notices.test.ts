@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { type Notify, noticeSequence, noticeText, openNotices } from '../../../source/ui/terminal/notices.ts';
+import {
+  type NotificationMethod,
+  noticeSequence,
+  noticeText,
+  startVerdictNotifications,
+} from '../../../source/ui/terminal/notices.ts';
 import { engineLost, having, healthySnapshot, stopped } from '../../helpers/snapshots.ts';
 import { openScreen, viewOf } from '../../screens/screen.ts';
 
@@ -7,13 +12,13 @@ const ok = viewOf();
 const broken = viewOf(having(healthySnapshot(), stopped('redis3')));
 
 /** Starts verdict notifications with a fake store and a fake clock. */
-function listening(how: Notify = 'osc9') {
+function startNotifications(method: NotificationMethod = 'osc9') {
   let time = 0;
   let view: typeof ok | null = null;
   const listeners = new Set<() => void>();
   const waiting = new Map<() => void, number>();
   const written: string[] = [];
-  const close = openNotices(how, {
+  const close = startVerdictNotifications(method, {
     store: {
       get: () => view,
       subscribe(listener) {
@@ -51,7 +56,7 @@ function listening(how: Notify = 'osc9') {
 }
 
 test('notifies once when the verdict changes, and again when it returns to ok', () => {
-  const { show, pass, written } = listening();
+  const { show, pass, written } = startNotifications();
   show(ok);
   pass(60_000);
   show(broken);
@@ -65,7 +70,7 @@ test('notifies once when the verdict changes, and again when it returns to ok', 
 });
 
 test('ignores verdict changes during the first polls after startup', () => {
-  const { show, pass, written } = listening();
+  const { show, pass, written } = startNotifications();
   show(viewOf(having(healthySnapshot(), engineLost(1_000))));
   pass(500);
   show(broken);
@@ -77,7 +82,7 @@ test('ignores verdict changes during the first polls after startup', () => {
 });
 
 test('a flapping verdict notifies at most once in five seconds, with the verdict at that time', () => {
-  const { show, pass, written } = listening('bell');
+  const { show, pass, written } = startNotifications('bell');
   show(ok);
   pass(10_000);
   show(broken);
@@ -99,7 +104,7 @@ test('a flapping verdict notifies at most once in five seconds, with the verdict
 });
 
 test('closing removes the listener and the timer', () => {
-  const { show, pass, left, close } = listening();
+  const { show, pass, left, close } = startNotifications();
   show(ok);
   pass(10_000);
   show(broken);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { createPace } from '../../../source/ui/terminal/pace.ts';
+import { createFramePacer } from '../../../source/ui/terminal/pace.ts';
 
-const question = '\x1b[5n';
-const answer = '\x1b[0n';
+const statusQuery = '\x1b[5n';
+const statusReply = '\x1b[0n';
 
 /** Creates a frame pacer with a fake clock and a caller that requests frames continuously. */
 function paced(frameBytes = 4_000, keyBytes = 4_000) {
@@ -10,7 +10,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
   let bytes = 0;
   const timers = new Map<() => void, number>();
   const asked: number[] = [];
-  const pace = createPace({
+  const pace = createFramePacer({
     clock: {
       now: () => now,
       after(ms, callback) {
@@ -20,7 +20,7 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
       },
     },
     write: (text) => {
-      expect(text).toBe(question);
+      expect(text).toBe(statusQuery);
       asked.push(now);
     },
     bytes: () => bytes,
@@ -64,8 +64,8 @@ function paced(frameBytes = 4_000, keyBytes = 4_000) {
 }
 
 /** Simulates a terminal that replies to each query after `delayMs`. */
-const answering = (subject: ReturnType<typeof paced>, delayMs: number) => (now: number) => {
-  for (const at of subject.asked) if (at + delayMs === now) subject.pace.heard(answer);
+const replyAfter = (subject: ReturnType<typeof paced>, delayMs: number) => (now: number) => {
+  for (const at of subject.asked) if (at + delayMs === now) subject.pace.heard(statusReply);
 };
 const gaps = (times: readonly number[]) => times.slice(1).map((time, index) => time - (times[index] ?? 0));
 
@@ -73,7 +73,7 @@ test('the first frame is drawn immediately and later ones 120 ms apart', () => {
   const subject = paced();
   subject.begin();
   expect(subject.frames).toEqual([0]);
-  subject.pass(1_000, answering(subject, 2));
+  subject.pass(1_000, replyAfter(subject, 2));
   expect(new Set(gaps(subject.frames))).toEqual(new Set([120]));
 });
 
@@ -88,8 +88,8 @@ test('no queries are sent unless pacing is open', () => {
 test("a key's frame is drawn immediately, even while another frame is in flight", () => {
   const subject = paced();
   subject.begin();
-  subject.pass(50, answering(subject, 40));
-  subject.pass(75, answering(subject, 40));
+  subject.pass(50, replyAfter(subject, 40));
+  subject.pass(75, replyAfter(subject, 40));
   expect(subject.frames).toEqual([0, 120]);
   subject.press();
   expect(subject.keyFrames).toEqual([125]);
@@ -98,7 +98,7 @@ test("a key's frame is drawn immediately, even while another frame is in flight"
 test('holding a key down on a slow link keeps at most two pages in flight', () => {
   const subject = paced();
   let freeAt = 0;
-  let most = 0;
+  let maxInFlight = 0;
   const due: number[] = [];
   subject.begin();
   subject.pass(20_000, (now) => {
@@ -107,11 +107,11 @@ test('holding a key down on a slow link keeps at most two pages in flight', () =
       freeAt = Math.max(freeAt, now) + 200;
       due.push(freeAt);
     }
-    if (now > 1_000) most = Math.max(most, due.filter((at) => at > now).length);
-    if (due.includes(now)) subject.pace.heard(answer);
+    if (now > 1_000) maxInFlight = Math.max(maxInFlight, due.filter((at) => at > now).length);
+    if (due.includes(now)) subject.pace.heard(statusReply);
     if (now % 33 === 0) subject.press();
   });
-  expect(most).toBe(2);
+  expect(maxInFlight).toBe(2);
   // The link stays fully used.
   expect(subject.keyFrames.length + subject.frames.length).toBeGreaterThan(90);
 });
@@ -119,7 +119,7 @@ test('holding a key down on a slow link keeps at most two pages in flight', () =
 test('cursor moves are never delayed, because their frames are small', () => {
   const subject = paced(4_000, 200);
   subject.begin();
-  subject.pass(300, answering(subject, 200));
+  subject.pass(300, replyAfter(subject, 200));
   for (let press = 0; press < 8; press += 1) subject.press();
   expect(subject.keyFrames).toHaveLength(8);
 });
@@ -135,18 +135,18 @@ test('an empty frame sends no query and causes no delay', () => {
 test('the next frame waits for the reply plus a fifth of the round trip, leaving room for keys', () => {
   const subject = paced();
   subject.begin();
-  subject.pass(4_000, answering(subject, 300));
+  subject.pass(4_000, replyAfter(subject, 300));
   expect(new Set(gaps(subject.frames))).toEqual(new Set([360]));
 });
 
 test('larger frames are drawn less often, but at least four times per second', () => {
   const larger = paced(7_700);
   larger.begin();
-  larger.pass(2_000, answering(larger, 1));
+  larger.pass(2_000, replyAfter(larger, 1));
   expect(new Set(gaps(larger.frames))).toEqual(new Set([200]));
   const huge = paced(90_000);
   huge.begin();
-  huge.pass(2_000, answering(huge, 1));
+  huge.pass(2_000, replyAfter(huge, 1));
   expect(new Set(gaps(huge.frames))).toEqual(new Set([250]));
 });
 
@@ -162,20 +162,20 @@ test('a terminal that never replies is queried twice, then redrawn four times pe
 test('a link that takes 3 s per frame is treated as slow, not unresponsive, so frames do not pile up', () => {
   const subject = paced();
   subject.begin();
-  let underWay = 0;
+  let inFlight = 0;
   const due: number[] = [];
   let freeAt = 0;
-  let most = 0;
+  let maxInFlight = 0;
   subject.pass(60_000, (now) => {
     while (due.length < subject.asked.length) {
       freeAt = Math.max(freeAt, now) + 3_000;
       due.push(freeAt);
     }
-    underWay = due.filter((at) => at > now).length;
-    if (now > 20_000) most = Math.max(most, underWay);
-    if (due.includes(now)) subject.pace.heard(answer);
+    inFlight = due.filter((at) => at > now).length;
+    if (now > 20_000) maxInFlight = Math.max(maxInFlight, inFlight);
+    if (due.includes(now)) subject.pace.heard(statusReply);
   });
-  expect(most).toBe(1);
+  expect(maxInFlight).toBe(1);
   expect(subject.frames.length).toBeGreaterThan(10);
 });
 
@@ -197,7 +197,7 @@ test('on exit, an outstanding reply is awaited for up to 300 ms', async () => {
   subject.pass(150);
   await Promise.resolve();
   expect(quiet).toBe(false);
-  subject.pace.heard(answer);
+  subject.pace.heard(statusReply);
   await leaving;
   expect(quiet).toBe(true);
 
@@ -211,7 +211,7 @@ test('on exit, an outstanding reply is awaited for up to 300 ms', async () => {
 test('exit does not wait if no reply is expected', () => {
   const answered = paced();
   answered.begin();
-  answered.pace.heard(answer);
+  answered.pace.heard(statusReply);
   expect(answered.pace.quiet()).toBe(null);
   const mute = paced();
   mute.begin();
@@ -222,7 +222,7 @@ test('exit does not wait if no reply is expected', () => {
 test('during exit nothing is drawn or queried, and no timer remains', () => {
   const subject = paced();
   subject.begin();
-  subject.pass(10, answering(subject, 1));
+  subject.pass(10, replyAfter(subject, 1));
   expect(subject.pace.quiet()).toBe(null);
   subject.pass(1_000);
   expect(subject.frames).toHaveLength(1);
@@ -234,9 +234,9 @@ test('a requested frame can be cancelled', () => {
   const subject = paced();
   subject.begin();
   const drawn: string[] = [];
-  const forget = subject.pace.next(() => drawn.push('forgotten'));
-  forget();
-  subject.pass(1_000, answering(subject, 1));
+  const cancel = subject.pace.next(() => drawn.push('forgotten'));
+  cancel();
+  subject.pass(1_000, replyAfter(subject, 1));
   expect(drawn).toEqual([]);
 });
 
@@ -244,7 +244,7 @@ test('during a terminal handover no queries are sent, and frames then resume wit
   const { pace, begin, frames, asked, pass } = paced();
   begin();
   pass(10);
-  pace.heard(answer);
+  pace.heard(statusReply);
   pass(200);
   const [drawn, questions] = [frames.length, asked.length];
   void pace.quiet();

@@ -1,5 +1,5 @@
 import { handOver } from '../../kit/actions/hand-over.ts';
-import { previewOf, refusal } from '../../kit/preview.ts';
+import { previewOf, refusedPreview } from '../../kit/preview.ts';
 import type { Action } from '../../kit/types.ts';
 import { etcdLeadership } from '../leadership.ts';
 import { rejoin } from './rejoin.ts';
@@ -22,7 +22,7 @@ const moveLeader: Action = {
   async preview({ seen }) {
     const leader = seen.report.etcd?.leader ?? '';
     const candidates = etcdLeadership.heirs(seen, []);
-    if (candidates.length === 0) return refusal('nobody is there to take over');
+    if (candidates.length === 0) return refusedPreview('nobody is there to take over');
     return previewOf({
       effects: [`${leader} hands over; etcd goes on, and nobody outside notices.`],
       literal: candidates.flatMap((candidate) => etcdLeadership.literal({ leader, candidate }, seen)),

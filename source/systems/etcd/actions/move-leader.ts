@@ -1,12 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
-import type { EtcdClaim } from '../../../base/usage.ts';
+import type { EtcdProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
 import { parseStatus } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 
-const lookDeadlineMs = 1_000;
+const statusTimeoutMs = 1_000;
 /** etcd itself limits the transfer to one election timeout, 1 s by default. */
-const moveDeadlineMs = 7_000;
+const transferTimeoutMs = 7_000;
 
 /**
  * Transfers etcd leadership to the member `to` or, if null, to the first other responding voter, and returns a message.
@@ -21,11 +21,14 @@ export async function moveEtcdLeader({
   readonly to: string | null;
 }): Promise<string> {
   const members = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-  const gateways = members.map((way) => ({ name: way.member.name, gateway: openEtcdGateway(way) }));
+  const gateways = members.map((connection) => ({
+    name: connection.member.name,
+    gateway: openEtcdGateway(connection),
+  }));
   try {
     const answers = await Promise.all(
       gateways.map(async ({ name, gateway }) => {
-        const status = await gateway.call('/v3/maintenance/status', {}, lookDeadlineMs).catch(() => null);
+        const status = await gateway.call('/v3/maintenance/status', {}, statusTimeoutMs).catch(() => null);
         return { name, gateway, claim: status === null ? null : parseStatus(status, name) };
       }),
     );
@@ -40,11 +43,12 @@ export async function moveEtcdLeader({
       );
     }
     const targetID = BigInt(`0x${target.claim.memberId}`).toString();
-    await leader.gateway.call('/v3/maintenance/transfer-leadership', { targetID }, moveDeadlineMs);
+    await leader.gateway.call('/v3/maintenance/transfer-leadership', { targetID }, transferTimeoutMs);
     return `${leader.name} handed leadership to ${target.name}`;
   } finally {
     for (const { gateway } of gateways) gateway.close();
   }
 }
 
-const canLead = (claim: EtcdClaim, leader: EtcdClaim): boolean => claim.memberId !== leader.memberId && !claim.learner;
+const canLead = (claim: EtcdProbeResult, leader: EtcdProbeResult): boolean =>
+  claim.memberId !== leader.memberId && !claim.learner;

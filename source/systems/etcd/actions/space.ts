@@ -1,36 +1,36 @@
 import { StackError } from '../../../base/errors.ts';
 import { bytes, list } from '../../../base/format.ts';
 import type { Access } from '../../../engine/types.ts';
-import { untilSettled, untilWell } from '../../kit/actions/health.ts';
-import { answering, inOrder, memberTarget, wayTo } from '../../kit/actions/targets.ts';
+import { untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
+import { findMemberAccess, memberTarget, respondingMembers, sortForShutdown } from '../../kit/actions/targets.ts';
 import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
-import { previewOf, refusal } from '../../kit/preview.ts';
-import type { Action, ActionMeans, Running, Seen } from '../../kit/types.ts';
+import { previewOf, refusedPreview } from '../../kit/preview.ts';
+import type { Action, ActionDependencies, ActionRunContext, StackState } from '../../kit/types.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import { etcdLeadership } from '../leadership.ts';
 
 /** A member rewrites its whole database during defragmentation and serves no requests meanwhile. */
-const defragmentDeadlineMs = 120_000;
-const alarmDeadlineMs = 5_000;
+const defragmentTimeoutMs = 120_000;
+const alarmTimeoutMs = 5_000;
 
 const base = { scope: 'cluster', system: 'etcd', many: false, ask: null } as const;
 
 /** Sends one request to a member's gRPC gateway. @throws StackError */
 export async function callEtcd(
-  means: ActionMeans,
+  means: ActionDependencies,
   name: string,
   path: string,
   body: object,
   deadlineMs: number,
 ): Promise<Fields> {
-  return withGateway(await wayTo(means, 'etcd', name), (gateway) => gateway.call(path, body, deadlineMs));
+  return withGateway(await findMemberAccess(means, 'etcd', name), (gateway) => gateway.call(path, body, deadlineMs));
 }
 
 async function withGateway<T>(
-  way: Access,
+  connection: Access,
   use: (gateway: ReturnType<typeof openEtcdGateway>) => Promise<T>,
 ): Promise<T> {
-  const gateway = openEtcdGateway(way);
+  const gateway = openEtcdGateway(connection);
   try {
     return await use(gateway);
   } finally {
@@ -38,28 +38,28 @@ async function withGateway<T>(
   }
 }
 
-const ordered = (seen: Seen): readonly string[] =>
-  inOrder(
-    answering('etcd', seen).map((name) => memberTarget('etcd', name, seen)),
+const membersLeaderLast = (seen: StackState): readonly string[] =>
+  sortForShutdown(
+    respondingMembers('etcd', seen).map((name) => memberTarget('etcd', name, seen)),
     seen,
     () => etcdLeadership,
   ).map(({ name }) => name);
 
-const sizeOf = (name: string, { report }: Seen): number | null =>
+const sizeOf = (name: string, { report }: StackState): number | null =>
   report.etcd?.members.find((row) => row.name === name)?.dbBytes ?? null;
 
 /** Defragments the members one at a time and returns the number of bytes freed. */
-async function defragmentAll(running: Running): Promise<number> {
+async function defragmentAll(running: ActionRunContext): Promise<number> {
   const { means, say, signal, seen } = running;
-  const names = ordered(means.seen() ?? seen);
+  const names = membersLeaderLast(means.seen() ?? seen);
   let freed = 0;
   for (const [index, name] of names.entries()) {
     if (signal.aborted) throw new StackError('precondition', `stopped: ${list(names.slice(index))} left as they were`);
     const before = means.seen() ?? seen;
-    await callEtcd(means, name, '/v3/maintenance/defragment', {}, defragmentDeadlineMs);
+    await callEtcd(means, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
     // A NOSPACE alarm stays active until it is disarmed, which happens after all members are defragmented.
-    const after = await untilWell(running, memberTarget('etcd', name, before), since, before);
+    const after = await waitUntilHealthy(running, memberTarget('etcd', name, before), since, before);
     await untilSettled(running, 'etcd', { before, since });
     const [from, to] = [sizeOf(name, before), sizeOf(name, after)];
     freed += Math.max(0, (from ?? 0) - (to ?? 0));
@@ -86,7 +86,7 @@ export const defragment: Action = {
     return null;
   },
   async preview({ seen }) {
-    const names = ordered(seen);
+    const names = membersLeaderLast(seen);
     return previewOf({
       effects: defragmentEffects(names),
       literal: defragmentLiterals(names),
@@ -94,31 +94,31 @@ export const defragment: Action = {
     });
   },
   async run(running) {
-    const names = ordered(running.means.seen() ?? running.seen);
+    const names = membersLeaderLast(running.means.seen() ?? running.seen);
     return `${list(names)} defragmented, ${bytes(await defragmentAll(running))} freed`;
   },
 };
 
 /** Returns the alarms that the members report, with member ids in the decimal form that etcd expects. */
-const alarmsOf = ({ snapshot }: Seen): readonly { readonly memberID: string; readonly alarm: string }[] => {
-  const told = (snapshot.etcd ?? []).flatMap(({ reading }) =>
+const alarmsOf = ({ snapshot }: StackState): readonly { readonly memberID: string; readonly alarm: string }[] => {
+  const reported = (snapshot.etcd ?? []).flatMap(({ reading }) =>
     reading.status === 'ok' ? (reading.value?.alarms ?? []) : [],
   );
-  const unique = new Map(told.map((alarm) => [`${alarm.memberId} ${alarm.alarm}`, alarm]));
+  const unique = new Map(reported.map((alarm) => [`${alarm.memberId} ${alarm.alarm}`, alarm]));
   return [...unique.values()].map(({ memberId, alarm }) => ({ memberID: BigInt(`0x${memberId}`).toString(), alarm }));
 };
 
 async function disarmAll(
-  { means, seen, say, signal }: Running,
-  isMeant: (alarm: { readonly alarm: string }) => boolean = () => true,
+  { means, seen, say, signal }: ActionRunContext,
+  isSelected: (alarm: { readonly alarm: string }) => boolean = () => true,
 ): Promise<void> {
   const now = means.seen() ?? seen;
-  const [at = ''] = ordered(now);
-  for (const alarm of alarmsOf(now).filter(isMeant)) {
-    await callEtcd(means, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmDeadlineMs);
+  const [at = ''] = membersLeaderLast(now);
+  for (const alarm of alarmsOf(now).filter(isSelected)) {
+    await callEtcd(means, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmTimeoutMs);
     say(`${alarm.alarm} taken back`);
   }
-  await means.until((after) => !alarmsOf(after).some(isMeant), {
+  await means.until((after) => !alarmsOf(after).some(isSelected), {
     deadlineMs: 15_000,
     what: 'no alarm is raised',
     signal,
@@ -134,8 +134,8 @@ export const disarm: Action = {
   unavailable: (_target, seen) => (alarmsOf(seen).length > 0 ? null : 'no alarm is raised'),
   async preview({ seen }) {
     const alarms = alarmsOf(seen);
-    const [at] = ordered(seen);
-    if (alarms.length === 0 || at === undefined) return refusal('no alarm is raised');
+    const [at] = membersLeaderLast(seen);
+    if (alarms.length === 0 || at === undefined) return refusedPreview('no alarm is raised');
     const space = alarms.some(({ alarm }) => alarm === 'NOSPACE');
     return previewOf({
       effects: [
@@ -154,7 +154,7 @@ export const disarm: Action = {
   },
 };
 
-const isSpace = ({ alarm }: { readonly alarm: string }): boolean => alarm === 'NOSPACE';
+const isNoSpaceAlarm = ({ alarm }: { readonly alarm: string }): boolean => alarm === 'NOSPACE';
 
 /** Recovers a full etcd: compact, defragment, disarm, in that order (etcd docs, op-guide/maintenance, space quota). */
 export const freeSpace: Action = {
@@ -165,8 +165,8 @@ export const freeSpace: Action = {
   danger: 'disrupts',
   unavailable: defragment.unavailable,
   async preview({ seen }) {
-    const names = ordered(seen);
-    const alarms = alarmsOf(seen).filter(isSpace);
+    const names = membersLeaderLast(seen);
+    const alarms = alarmsOf(seen).filter(isNoSpaceAlarm);
     return previewOf({
       effects: [
         'Keys stay as they are now; what they were before can no longer be read. Who watches them goes on.',
@@ -183,13 +183,13 @@ export const freeSpace: Action = {
   },
   async run(running) {
     const { means, seen, say } = running;
-    const [at = ''] = ordered(means.seen() ?? seen);
-    const { header } = await callEtcd(means, at, '/v3/maintenance/status', {}, alarmDeadlineMs);
+    const [at = ''] = membersLeaderLast(means.seen() ?? seen);
+    const { header } = await callEtcd(means, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
     const revision = textOf(fieldsOf(header).revision);
-    await callEtcd(means, at, '/v3/kv/compaction', { revision, physical: true }, defragmentDeadlineMs);
+    await callEtcd(means, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
     say(`history up to revision ${revision} dropped`);
     const freed = await defragmentAll(running);
-    if (alarmsOf(means.seen() ?? seen).some(isSpace)) await disarmAll(running, isSpace);
+    if (alarmsOf(means.seen() ?? seen).some(isNoSpaceAlarm)) await disarmAll(running, isNoSpaceAlarm);
     return `${bytes(freed)} freed`;
   },
 };

@@ -1,13 +1,13 @@
 import type { StackError } from '../../../base/errors.ts';
-import type { EtcdAlarm, EtcdClaim, EtcdPeer } from '../../../base/usage.ts';
-import { failure, withoutPassword } from '../../kit/failures.ts';
+import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../../base/usage.ts';
+import { failure, missingPasswordError } from '../../kit/failures.ts';
 import { fieldsOf, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
 
 /** Refresh interval of the member list, which rarely changes. A learner rejects the request. */
-export const rosterEveryMs = 5000;
+export const memberListIntervalMs = 5000;
 
 /** Parses Maintenance.Status from gRPC or from JSON, which omits zero values. 64-bit integers arrive as decimal strings. */
-export function parseStatus(body: unknown, subject = 'etcd'): EtcdClaim {
+export function parseStatus(body: unknown, subject = 'etcd'): EtcdProbeResult {
   const status = fieldsOf(body);
   const memberId = textOf(fieldsOf(status.header).member_id);
   if (!/^\d+$/.test(memberId)) throw failure('garbage', subject, undefined, 'a status without a member id');
@@ -39,7 +39,7 @@ function alarmsOf(errors: readonly string[]): readonly EtcdAlarm[] {
 }
 
 /** Parses Cluster.MemberList from gRPC or JSON. */
-export function parseRoster(body: unknown): readonly EtcdPeer[] {
+export function parseEtcdMemberList(body: unknown): readonly EtcdPeer[] {
   return listOf(fieldsOf(body).members)
     .filter(isFields)
     .map((member) => ({
@@ -52,11 +52,14 @@ export function parseRoster(body: unknown): readonly EtcdPeer[] {
 }
 
 /** Returns the gateway's error text, which is in `error` up to etcd 3.5 and in `message` in later versions. */
-export const saidOf = (body: unknown): string => textOf(fieldsOf(body).error) || textOf(fieldsOf(body).message);
+export const gatewayErrorText = (body: unknown): string =>
+  textOf(fieldsOf(body).error) || textOf(fieldsOf(body).message);
 
-export function refusalOf(body: unknown, subject: string): StackError {
-  const text = saidOf(body);
-  return /user name is empty/.test(text) ? withoutPassword(subject) : failure('rejected', subject, undefined, text);
+export function toGatewayError(body: unknown, subject: string): StackError {
+  const text = gatewayErrorText(body);
+  return /user name is empty/.test(text)
+    ? missingPasswordError(subject)
+    : failure('rejected', subject, undefined, text);
 }
 
 const hexId = (decimal: string): string => BigInt(decimal).toString(16);

@@ -5,7 +5,7 @@ import { isTunnel } from '../../../base/topology.ts';
 import type { Endpoint, Tls } from '../../../engine/types.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
-export type HeldChannel = {
+export type ManagedChannel = {
   readonly channel: Channel;
   /** The original TLS handshake error (grpc-js keeps only its text); null if the handshake did not fail. */
   handshakeError(): unknown;
@@ -17,12 +17,12 @@ export type HeldChannel = {
  * Opens a gRPC channel and tracks its sockets so that we can destroy them. grpc-js leaves a hung handshake open forever
  * and would hand the hung connection from its pool to the next client.
  */
-export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
+export function openChannel(endpoint: Endpoint, tls: Tls): ManagedChannel {
   const sockets = new Set<Socket>();
   let closed = false;
   let dead = false;
   let handshakeError: unknown = null;
-  const hold = (socket: Socket) => {
+  const trackSocket = (socket: Socket) => {
     if (closed) socket.destroy();
     sockets.add(socket);
     socket.once('close', () => {
@@ -38,9 +38,9 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
     // Without this, grpc-js reconnects once more after the channel is closed.
     waitForReady: () => (closed ? Promise.reject(new Error('closed')) : Promise.resolve()),
     async connect(socket) {
-      hold(socket);
+      trackSocket(socket);
       if (!tls) return { socket, secure: false };
-      const secured = await handshake(socket, endpoint, tls, hold).catch((error: unknown) => {
+      const secured = await handshake(socket, endpoint, tls, trackSocket).catch((error: unknown) => {
         handshakeError = error;
         throw error;
       });
@@ -66,12 +66,17 @@ export function openChannel(endpoint: Endpoint, tls: Tls): HeldChannel {
   };
 }
 
-function handshake(plain: Socket, endpoint: Endpoint, tls: Tls, hold: (socket: Socket) => void): Promise<TLSSocket> {
+function handshake(
+  plain: Socket,
+  endpoint: Endpoint,
+  tls: Tls,
+  trackSocket: (socket: Socket) => void,
+): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
     const socket = connectTls({ socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls, endpoint) }, () =>
       resolve(socket),
     );
-    hold(socket);
+    trackSocket(socket);
     socket.once('error', reject);
     socket.once('close', () => reject(new Error('closed during the TLS handshake')));
   });
@@ -82,7 +87,7 @@ function handshake(plain: Socket, endpoint: Endpoint, tls: Tls, hold: (socket: S
  * because a connect that hangs inside grpc-js cannot be cancelled, and because it avoids gRPC entirely for a member
  * that is down. Tunnels are skipped, since their listener is ours and always accepts.
  */
-export function knock(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
+export function checkTcpConnect(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
   if (isTunnel(endpoint.via)) return Promise.resolve();
   return new Promise((resolve, reject) => {
     const socket = connect({ host: endpoint.host, port: endpoint.port, signal });

@@ -1,25 +1,25 @@
 import { noop } from 'cockatiel';
 import { Etcd3, GRPCDeadlineExceededError, GRPCGenericError } from 'etcd3';
 import type { StackError } from '../../../base/errors.ts';
-import type { EtcdClaim, EtcdPeer } from '../../../base/usage.ts';
+import type { EtcdPeer, EtcdProbeResult } from '../../../base/usage.ts';
 import type { Access, Endpoint } from '../../../engine/types.ts';
-import { type Connection, keepConnection, subjectOf } from '../../kit/connection.ts';
-import { orNull } from '../../kit/deadline.ts';
-import { codeOf, failure, messageOf, socketFailure, withoutPassword } from '../../kit/failures.ts';
+import { createPersistentProbe, type ProbeConnection, subjectOf } from '../../kit/connection.ts';
+import { nullOnFailure } from '../../kit/deadline.ts';
+import { codeOf, failure, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { parseRoster, parseStatus, rosterEveryMs } from './answers.ts';
-import { type HeldChannel, knock, openChannel } from './channel.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseStatus } from './answers.ts';
+import { checkTcpConnect, type ManagedChannel, openChannel } from './channel.ts';
 
 /** Token refresh interval. etcd's auth tokens expire after 5 minutes. */
-const tokenEveryMs = 240_000;
+const tokenRefreshMs = 240_000;
 
 /** Opens a gRPC probe, for etcd members that require TLS or credentials or have no JSON gateway. */
-export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<EtcdClaim> {
+export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<EtcdProbeResult> {
   const subject = subjectOf(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
-  let askedRosterAt = Number.NEGATIVE_INFINITY;
+  let memberListFetchedAt = Number.NEGATIVE_INFINITY;
 
-  return keepConnection({
+  return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
     deadlineMs,
@@ -35,13 +35,13 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
       };
       const client = await connection.ready(deadline).catch(fail);
       const status = await client.maintenance.status({ deadline }).catch(fail);
-      if (performance.now() - askedRosterAt > rosterEveryMs) {
+      if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
         // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
-        const answer = await orNull(list, Math.max(10, 0.8 * deadlineMs - (performance.now() - startedAt)));
+        const answer = await nullOnFailure(list, Math.max(10, 0.8 * deadlineMs - (performance.now() - startedAt)));
         if (answer === null) connection.spend();
-        roster = answer === null ? roster : parseRoster(answer);
-        askedRosterAt = performance.now();
+        roster = answer === null ? roster : parseEtcdMemberList(answer);
+        memberListFetchedAt = performance.now();
       }
       return { ...parseStatus(status, subject), roster };
     },
@@ -49,7 +49,7 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
   });
 }
 
-type Client = Connection & {
+type Client = ProbeConnection & {
   ready(deadline: number): Promise<Etcd3>;
   /** Marks the connection as unusable, so that the next probe reconnects. */
   spend(): void;
@@ -59,20 +59,20 @@ type Client = Connection & {
 /** Connects on the first call to `ready`. With credentials, it authenticates before sending any other request. */
 function openClient(endpoint: Endpoint, { tls, credentials: { username, password } }: Access): Client {
   const closing = new AbortController();
-  let held: HeldChannel | null = null;
+  let managedChannel: ManagedChannel | null = null;
   let client: Etcd3 | null = null;
-  let spent = false;
+  let isSpent = false;
   let token: { readonly text: string | null; readonly at: number } | null = null;
 
   return {
     async ready(deadline) {
       if (client === null) {
-        await knock(endpoint, closing.signal);
+        await checkTcpConnect(endpoint, closing.signal);
         closing.signal.throwIfAborted();
-        held = openChannel(endpoint, tls);
-        client = openEtcd3(endpoint, held, () => token?.text ?? null);
+        managedChannel = openChannel(endpoint, tls);
+        client = openEtcd3(endpoint, managedChannel, () => token?.text ?? null);
       }
-      if (username !== null && password !== null && (token === null || performance.now() - token.at > tokenEveryMs)) {
+      if (username !== null && password !== null && (token === null || performance.now() - token.at > tokenRefreshMs)) {
         token = null;
         const text = await authenticate(client, username, password, deadline);
         token = { text, at: performance.now() };
@@ -80,14 +80,14 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
       return client;
     },
     spend() {
-      spent = true;
+      isSpent = true;
     },
-    handshakeError: () => held?.handshakeError() ?? null,
-    isDead: () => spent || (held?.isDead() ?? false),
+    handshakeError: () => managedChannel?.handshakeError() ?? null,
+    isDead: () => isSpent || (managedChannel?.isDead() ?? false),
     close() {
       closing.abort();
       client?.close();
-      held?.close();
+      managedChannel?.close();
     },
   };
 }
@@ -106,7 +106,7 @@ async function authenticate(client: Etcd3, name: string, password: string, deadl
 }
 
 /** Creates an etcd3 client for one member, without retries or the circuit breaker, which would hide an outage. */
-function openEtcd3(endpoint: Endpoint, { channel }: HeldChannel, token: () => string | null): Etcd3 {
+function openEtcd3(endpoint: Endpoint, { channel }: ManagedChannel, token: () => string | null): Etcd3 {
   return new Etcd3({
     hosts: `${endpoint.host}:${endpoint.port}`,
     faultHandling: { host: () => noop, global: noop },
@@ -134,7 +134,7 @@ const sendToken =
 function explain(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
   if (error instanceof GRPCDeadlineExceededError) return failure('timeout', subject, error);
-  if (/user name is empty/.test(text)) return withoutPassword(subject, error);
+  if (/user name is empty/.test(text)) return missingPasswordError(subject, error);
   if (/auth|permission denied/i.test(text)) return failure('unauthorized', subject, error);
   if (/ECONNREFUSED/.test(text)) return failure('refused', subject, error);
   if (/ECONNRESET|EPIPE|Connection dropped|Failed to connect|closed|GOAWAY/i.test(text))

@@ -1,12 +1,12 @@
 import { countdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
-import { patience } from '../../../base/patience.ts';
+import { timeoutMultiplier } from '../../../base/patience.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { failure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
-import { type JsonAnswer, openJsonClient } from '../../kit/http.ts';
-import { refusalOf, saidOf } from './answers.ts';
+import { type HttpJsonResponse, openJsonClient } from '../../kit/http.ts';
+import { gatewayErrorText, toGatewayError } from './answers.ts';
 
 export type EtcdGateway = {
   readonly subject: string;
@@ -36,13 +36,13 @@ export function openEtcdGateway(access: Access): EtcdGateway {
   const subject = subjectOf(access.member.name, endpoint);
   if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
   let token: Promise<string | null> | null = null;
-  let known: string | null = null;
+  let currentToken: string | null = null;
   const closing = new AbortController();
-  const client = openJsonClient(endpoint, tls, subject, () => known);
+  const client = openJsonClient(endpoint, tls, subject, () => currentToken);
 
-  async function post(path: string, body: unknown, deadlineMs: number): Promise<JsonAnswer> {
+  async function post(path: string, body: unknown, deadlineMs: number): Promise<HttpJsonResponse> {
     const expired = new AbortController();
-    const waitMs = Math.round(deadlineMs * patience());
+    const waitMs = Math.round(deadlineMs * timeoutMultiplier());
     const stop = countdown(waitMs, () => expired.abort());
     try {
       return await client.post(path, body, AbortSignal.any([expired.signal, closing.signal]));
@@ -60,14 +60,14 @@ export function openEtcdGateway(access: Access): EtcdGateway {
     if (username === null || password === null) return null;
     const { status, body } = await post('/v3/auth/authenticate', { name: username, password }, deadlineMs);
     if (status === 200) return textOf(fieldsOf(body).token);
-    if (/not enabled/.test(saidOf(body))) return null;
+    if (/not enabled/.test(gatewayErrorText(body))) return null;
     throw failure('unauthorized', subject);
   }
 
-  async function introduce(deadlineMs: number): Promise<void> {
+  async function ensureToken(deadlineMs: number): Promise<void> {
     token ??= authenticate(deadlineMs);
     try {
-      known = await token;
+      currentToken = await token;
     } catch (error) {
       token = null;
       throw error;
@@ -75,10 +75,10 @@ export function openEtcdGateway(access: Access): EtcdGateway {
   }
 
   /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
-  async function introduced<T>(deadlineMs: number, ask: () => Promise<T>): Promise<T> {
-    await introduce(deadlineMs);
+  async function withToken<T>(deadlineMs: number, send: () => Promise<T>): Promise<T> {
+    await ensureToken(deadlineMs);
     try {
-      return await ask();
+      return await send();
     } catch (error) {
       if (error instanceof StackError && (error.kind === 'unauthorized' || /token/.test(error.message))) token = null;
       throw error;
@@ -88,25 +88,25 @@ export function openEtcdGateway(access: Access): EtcdGateway {
   return {
     subject,
     call: (path, body, deadlineMs) =>
-      introduced(deadlineMs, async () => {
+      withToken(deadlineMs, async () => {
         const answer = await post(path, body, deadlineMs);
         if (answer.status === 404) throw new StackError('rejected', `${subject} has no JSON gateway`);
         if (answer.status === 200) return fieldsOf(answer.body);
-        throw refusalOf(answer.body, subject);
+        throw toGatewayError(answer.body, subject);
       }),
     watch: (request, onMessage) =>
-      introduced(2_000, () => {
-        const hand = (line: unknown) => onMessage(fieldsOf(fieldsOf(line).result));
-        return client.stream('/v3/watch', { create_request: request }, hand, closing.signal);
+      withToken(2_000, () => {
+        const onLine = (line: unknown) => onMessage(fieldsOf(fieldsOf(line).result));
+        return client.stream('/v3/watch', { create_request: request }, onLine, closing.signal);
       }),
     snapshot: (onBytes, signal) =>
-      introduced(2_000, () => {
-        const hand = async (line: unknown) => {
+      withToken(2_000, () => {
+        const onLine = async (line: unknown) => {
           const { result, error } = fieldsOf(line);
           if (error !== undefined) throw failure('rejected', subject, undefined, textOf(fieldsOf(error).message));
           await onBytes(Buffer.from(textOf(fieldsOf(result).blob), 'base64'));
         };
-        return client.stream('/v3/maintenance/snapshot', {}, hand, AbortSignal.any([signal, closing.signal]));
+        return client.stream('/v3/maintenance/snapshot', {}, onLine, AbortSignal.any([signal, closing.signal]));
       }),
     close() {
       closing.abort();
@@ -119,12 +119,12 @@ export const base64 = (text: string): string => Buffer.from(text).toString('base
 export const fromBase64 = (value: unknown): string => Buffer.from(textOf(value), 'base64').toString();
 
 /** Returns the range of all keys with this prefix. */
-export function withPrefix(prefix: string): EtcdRange {
+export function etcdPrefixRange(prefix: string): EtcdRange {
   const end = Buffer.from(prefix);
   end[end.length - 1] = (end.at(-1) ?? 0) + 1;
   return { key: base64(prefix), range_end: end.toString('base64') };
 }
 
 /** Returns the range from `key` up to but excluding `until`, or only `key` if `until` is omitted. */
-export const fromKey = (key: string, until?: string): EtcdRange =>
+export const etcdKeyRange = (key: string, until?: string): EtcdRange =>
   until === undefined ? { key: base64(key) } : { key: base64(key), range_end: base64(until) };

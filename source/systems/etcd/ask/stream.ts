@@ -34,20 +34,20 @@ export type StreamOptions = {
  * Watches a range on one member until aborted. A watch that ends is reopened from the latest revision that any watch of
  * the range has delivered, so that no event is lost or read twice.
  */
-export async function keepStream(options: StreamOptions): Promise<void> {
+export async function watchRangeWithRetry(options: StreamOptions): Promise<void> {
   const { gateway, range, signal, patienceMs, read, onOpen, onEnd, onCompacted } = options;
   let brokenAt: number | null = null;
   let failures = 0;
   while (!signal.aborted) {
-    let stood = false;
+    let wasOpen = false;
     let unwatchedSince: number | null = null;
-    const take = (result: Fields): void => {
+    const onMessage = (result: Fields): void => {
       const at = performance.now();
       if (result.created === true) {
         if (range.lostAt !== null) range.late = { until: revisionOf(result), since: range.lostAt };
         range.standing += 1;
         range.lostAt = null;
-        stood = true;
+        wasOpen = true;
         failures = 0;
         onOpen(brokenAt, result);
         brokenAt = null;
@@ -66,18 +66,20 @@ export async function keepStream(options: StreamOptions): Promise<void> {
       for (const event of events) {
         const revision = BigInt(textOf(fieldsOf(event.kv).mod_revision) || '0');
         if (revision <= floor) continue;
-        range.through = newest(range.through, revision);
+        range.through = maxRevision(range.through, revision);
         read(event, at, range.late !== null && revision <= range.late.until ? range.late.since : undefined);
       }
       // A progress notification means that everything up to its revision was delivered. A `created` message does not.
       if (events.length === 0 && result.created !== true) {
-        range.through = newest(range.through, revisionOf(result));
+        range.through = maxRevision(range.through, revisionOf(result));
       }
     };
     const request = { key: range.key, ...(range.range_end === undefined ? {} : { range_end: range.range_end }) };
     const from = { start_revision: (range.through + 1n).toString(), progress_notify: true };
-    await gateway.watch({ ...request, ...from }, (result) => !signal.aborted && take(result)).catch(() => undefined);
-    if (stood) {
+    await gateway
+      .watch({ ...request, ...from }, (result) => !signal.aborted && onMessage(result))
+      .catch(() => undefined);
+    if (wasOpen) {
       brokenAt = performance.now();
       range.standing -= 1;
       if (range.standing === 0) range.lostAt = unwatchedSince ?? brokenAt;
@@ -91,4 +93,4 @@ export async function keepStream(options: StreamOptions): Promise<void> {
 
 /** Returns the store's revision at the time of the response. */
 export const revisionOf = (result: Fields): bigint => BigInt(textOf(fieldsOf(result.header).revision) || '0');
-const newest = (a: bigint, b: bigint): bigint => (a > b ? a : b);
+const maxRevision = (a: bigint, b: bigint): bigint => (a > b ? a : b);

@@ -1,8 +1,8 @@
 import { bytes, duration, list, plural } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Ailment, Check } from '../../kit/check.ts';
-import { claimsOf } from '../../kit/facts-seen.ts';
-import { rejoining } from '../../kit/restart-causes.ts';
+import type { Check, CheckProblem } from '../../kit/check.ts';
+import { probeResultsOf } from '../../kit/facts-seen.ts';
+import { etcdRejoinRemedy } from '../../kit/restart-causes.ts';
 import type { EtcdFacts } from './examined.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
@@ -14,7 +14,7 @@ const docs = 'https://etcd.io/docs/v3.5';
  */
 const slowFsyncMs = 128;
 /** Fraction of the space quota. */
-const nearlyFull = 0.8;
+const nearlyFullRatio = 0.8;
 /** etcd's own alert fires at 4 in 15 minutes (contrib/mixin, etcdHighNumberOfLeaderChanges). Drills cause a few. */
 const manyChangesPerHour = 10;
 const hourMs = 3_600_000;
@@ -37,14 +37,14 @@ export const etcdChecks: readonly Check[] = [
     why: 'At its quota etcd raises NOSPACE and takes no writes: Patroni keeps its leader, and nobody can take over.',
     mend: 'On the screen, `x` on etcd: Free space. By hand: compact, defragment one member at a time (the leader last), and disarm the alarm. For longer: raise --quota-backend-bytes.',
     source: `${docs}/op-guide/maintenance/#space-quota`,
-    find: (facts) => [...alarms(facts), ...facts.etcd.flatMap(filling)],
+    find: (facts) => [...alarms(facts), ...facts.etcd.flatMap(nearQuota)],
   },
   {
     id: 'etcd.clusters',
     area: 'etcd',
     what: 'all members belong to one cluster',
     why: 'Members of different clusters never agree: each part elects by itself, or none can.',
-    mend: rejoining,
+    mend: etcdRejoinRemedy,
     source: `${docs}/op-guide/clustering/ (initial-cluster-token)`,
     find: ({ etcd }) => clusters(etcd),
   },
@@ -77,43 +77,49 @@ export const etcdChecks: readonly Check[] = [
   },
 ];
 
-function slowDisks(etcd: readonly EtcdFacts[]): readonly Ailment[] {
+function slowDisks(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const slow = etcd.filter(({ fsyncP99Ms }) => fsyncP99Ms !== null && fsyncP99Ms > slowFsyncMs);
   if (slow.length === 0) return [];
   const device = slow[0]?.device ?? null;
   const sharing = device === null ? [] : etcd.filter((member) => member.device === device);
-  const each = slow.map(({ member, fsyncP99Ms }) => `${member} (${slowest(fsyncP99Ms ?? 0)})`);
+  const each = slow.map(({ member, fsyncP99Ms }) => `${member} (${formatFsyncTime(fsyncP99Ms ?? 0)})`);
   const shared = sharing.length < 2 ? '' : `; ${list(sharing.map(({ member }) => member))} share one disk`;
   const text = `one fsync in a hundred is slow on ${list(each)}${shared}`;
   const how = 'GET /metrics: etcd_disk_wal_fsync_duration_seconds, since each member started';
   return [{ level: 'warning', subject: null, text, how }];
 }
 
-const slowest = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' : `up to ${duration(ms)}`);
+const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' : `up to ${duration(ms)}`);
 
-function alarms(facts: DoctorFacts): readonly Ailment[] {
-  const claims = claimsOf(facts, 'etcd');
-  const raised = new Set(claims.flatMap(({ claim }) => claim.alarms.map(({ alarm }) => alarm)));
+function alarms(facts: DoctorFacts): readonly CheckProblem[] {
+  const statuses = probeResultsOf(facts, 'etcd');
+  const raised = new Set(statuses.flatMap(({ claim }) => claim.alarms.map(({ alarm }) => alarm)));
   return [...raised].map((alarm) => {
     const ids = new Set(
-      claims.flatMap(({ claim }) => claim.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId)),
+      statuses.flatMap(({ claim }) => claim.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId)),
     );
-    const names = claims.filter(({ claim }) => ids.has(claim.memberId)).map(({ member }) => member);
+    const names = statuses.filter(({ claim }) => ids.has(claim.memberId)).map(({ member }) => member);
     const by = names.length === 0 ? '' : `, raised by ${list(names)}`;
     const text = alarm === 'NOSPACE' ? `etcd takes no writes: NOSPACE${by}` : `alarm ${alarm}${by}`;
     const how = 'POST /v3/maintenance/status: errors';
-    return { level: 'bad' as const, subject: null, text, how, ...(alarm === 'CORRUPT' ? { mend: rejoining } : {}) };
+    return {
+      level: 'bad' as const,
+      subject: null,
+      text,
+      how,
+      ...(alarm === 'CORRUPT' ? { mend: etcdRejoinRemedy } : {}),
+    };
   });
 }
 
-function filling({ member, dbBytes, quotaBytes }: EtcdFacts): readonly Ailment[] {
-  if (dbBytes === null || quotaBytes === null || dbBytes < nearlyFull * quotaBytes) return [];
+function nearQuota({ member, dbBytes, quotaBytes }: EtcdFacts): readonly CheckProblem[] {
+  if (dbBytes === null || quotaBytes === null || dbBytes < nearlyFullRatio * quotaBytes) return [];
   const part = Math.floor((100 * dbBytes) / quotaBytes);
   const text = `its database has ${bytes(dbBytes)}, ${part} % of its quota of ${bytes(quotaBytes)}`;
   return [{ level: 'warning', subject: member, text, how: 'GET /metrics: etcd_server_quota_backend_bytes' }];
 }
 
-function clusters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
+function clusters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const ids = new Map<string, string[]>();
   for (const { member, clusterId } of etcd) {
     if (clusterId !== null) ids.set(clusterId, [...(ids.get(clusterId) ?? []), member]);
@@ -123,7 +129,7 @@ function clusters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
   return [{ level: 'bad', subject: null, text, how: 'POST /v3/maintenance/status: header.cluster_id' }];
 }
 
-function churn(etcd: readonly EtcdFacts[]): readonly Ailment[] {
+function churn(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const counted = etcd.flatMap(({ member, leaderChanges, uptimeMs }) => {
     if (leaderChanges === null || uptimeMs === null) return [];
     // An uptime of less than an hour counts as one hour. The first change is the initial election.
@@ -131,14 +137,14 @@ function churn(etcd: readonly EtcdFacts[]): readonly Ailment[] {
       { member, changes: leaderChanges, uptimeMs, perHour: (leaderChanges - 1) / Math.max(1, uptimeMs / hourMs) },
     ];
   });
-  const [most] = counted.toSorted((a, b) => b.perHour - a.perHour);
-  if (most === undefined || most.perHour < manyChangesPerHour) return [];
-  const text = `${most.member} has seen ${plural(most.changes, 'change')} of leader in ${duration(most.uptimeMs)}`;
+  const [worstMember] = counted.toSorted((a, b) => b.perHour - a.perHour);
+  if (worstMember === undefined || worstMember.perHour < manyChangesPerHour) return [];
+  const text = `${worstMember.member} has seen ${plural(worstMember.changes, 'change')} of leader in ${duration(worstMember.uptimeMs)}`;
   return [{ level: 'warning', subject: null, text, how: 'GET /metrics: etcd_server_leader_changes_seen_total' }];
 }
 
 /** Checks each distinct member list, because members that were split into separate clusters have different lists. */
-function evenVoters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
+function evenVoters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const lists = etcd.flatMap(({ roster }) => {
     const voters = (roster ?? []).filter(({ learner }) => !learner).map(({ memberId }) => memberId);
     return voters.length % 2 === 0 && voters.length > 0 ? [voters.toSorted().join()] : [];
@@ -151,7 +157,7 @@ function evenVoters(etcd: readonly EtcdFacts[]): readonly Ailment[] {
   });
 }
 
-function learners(etcd: readonly EtcdFacts[]): readonly Ailment[] {
+function learners(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const known = etcd.flatMap(({ roster }) => roster ?? []).filter(({ learner }) => learner);
   // A member that has never started has no name yet.
   const names = new Set(known.map(({ name, memberId }) => name || memberId));

@@ -5,5 +5,5 @@ import type { EtcdFacts } from './examined.ts';
 
 export const examination: Examination<EtcdFacts> = {
   checks: etcdChecks,
-  read: (asked, { now, unread }) => readEtcd(asked, now, unread),
+  read: (member, { now, unread }) => readEtcd(member, now, unread),
 };

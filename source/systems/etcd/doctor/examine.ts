@@ -1,22 +1,22 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access, ContainerDetails, Engine } from '../../../engine/types.ts';
-import { commandsOf, option } from '../../find/command.ts';
+import { commandsOf, optionValue } from '../../find/command.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { askDeadlineMs, type Unread } from '../../kit/facts-unread.ts';
+import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { parseRoster } from '../ask/answers.ts';
+import { parseEtcdMemberList } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
 import type { EtcdFacts } from './examined.ts';
 
 /** With fewer fsyncs than this, a single slow one at startup would determine the 99th percentile. */
-const fewestFsyncs = 100;
+const minFsyncSamples = 100;
 
 /** Reads a member's status, metrics and data device. Returns null if neither status nor metrics can be read. */
-export async function readEtcd(asked: ExaminedMember, now: number, unread: Unread): Promise<EtcdFacts | null> {
-  const { access, details, engine } = asked;
+export async function readEtcd(examined: ExaminedMember, now: number, unread: ReadFailures): Promise<EtcdFacts | null> {
+  const { access, details, engine } = examined;
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
     unread.attempt(`The status of ${name}`, () => readStatus(access)),
@@ -37,13 +37,13 @@ export async function readEtcd(asked: ExaminedMember, now: number, unread: Unrea
 async function readStatus(access: Access): Promise<Pick<EtcdFacts, 'clusterId' | 'dbBytes' | 'roster'>> {
   const gateway = openEtcdGateway(access);
   try {
-    const status = await gateway.call('/v3/maintenance/status', {}, askDeadlineMs);
+    const status = await gateway.call('/v3/maintenance/status', {}, doctorQueryTimeoutMs);
     const id = textOf(fieldsOf(status.header).cluster_id);
-    const list = () => gateway.call('/v3/cluster/member/list', { linearizable: false }, askDeadlineMs);
+    const list = () => gateway.call('/v3/cluster/member/list', { linearizable: false }, doctorQueryTimeoutMs);
     return {
       clusterId: /^\d+$/.test(id) ? BigInt(id).toString(16) : null,
       dbBytes: numberOrNull(status.dbSize),
-      roster: status.isLearner === true ? null : parseRoster(await list()),
+      roster: status.isLearner === true ? null : parseEtcdMemberList(await list()),
     };
   } catch (error) {
     throw socketFailure(gateway.subject, error);
@@ -56,7 +56,7 @@ async function readMetrics({ endpoint, member, tls }: Access): Promise<string> {
   const subject = subjectOf(member.name, endpoint);
   if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
   const client = openJsonClient(endpoint, tls, subject);
-  const signal = AbortSignal.timeout(askDeadlineMs);
+  const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
     const { status, text } = await client.getText('/metrics', signal);
     if (status !== 200) throw failure('rejected', subject, undefined, `HTTP ${status} for /metrics`);
@@ -68,15 +68,15 @@ async function readMetrics({ endpoint, member, tls }: Access): Promise<string> {
   }
 }
 
-type Measured = Pick<EtcdFacts, 'quotaBytes' | 'leaderChanges' | 'uptimeMs' | 'fsyncP99Ms'>;
+type MetricFacts = Pick<EtcdFacts, 'quotaBytes' | 'leaderChanges' | 'uptimeMs' | 'fsyncP99Ms'>;
 
 /** Parses the Prometheus text format (etcd server/etcdserver/metrics.go, server/storage/wal/metrics.go). */
-export function parseEtcdMetrics(text: string, now: number): Measured {
-  const one = (name: string) => numberOrNull(new RegExp(`^${name}(?:\\{[^}]*\\})? (\\S+)$`, 'm').exec(text)?.[1]);
-  const startedAt = one('process_start_time_seconds');
+export function parseEtcdMetrics(text: string, now: number): MetricFacts {
+  const metric = (name: string) => numberOrNull(new RegExp(`^${name}(?:\\{[^}]*\\})? (\\S+)$`, 'm').exec(text)?.[1]);
+  const startedAt = metric('process_start_time_seconds');
   return {
-    quotaBytes: one('etcd_server_quota_backend_bytes') || null,
-    leaderChanges: one('etcd_server_leader_changes_seen_total'),
+    quotaBytes: metric('etcd_server_quota_backend_bytes') || null,
+    leaderChanges: metric('etcd_server_leader_changes_seen_total'),
     uptimeMs: startedAt === null ? null : Math.max(0, Math.round(now - 1_000 * startedAt)),
     fsyncP99Ms: percentile99(text, 'etcd_disk_wal_fsync_duration_seconds'),
   };
@@ -87,7 +87,7 @@ function percentile99(text: string, name: string): number | null {
   const bucket = new RegExp(`^${name}_bucket\\{(?:[^}]*,)?le="([^"]+)"[^}]*\\} (\\S+)$`, 'gm');
   const buckets = [...text.matchAll(bucket)].map(([, le, count]) => ({ le, count: Number(count) }));
   const all = buckets.at(-1)?.count ?? 0;
-  if (all < fewestFsyncs) return null;
+  if (all < minFsyncSamples) return null;
   const found = buckets.find(({ count }) => count >= 0.99 * all)?.le;
   return found === '+Inf' ? Number.MAX_SAFE_INTEGER : Math.round(1_000 * Number(found));
 }
@@ -96,7 +96,7 @@ function percentile99(text: string, name: string): number | null {
 async function readDevice(engine: Engine, { argv, env, mounts, container }: ContainerDetails): Promise<string | null> {
   const args = commandsOf(argv, env).flatMap((command) => command.args);
   const only = mounts?.length === 1 ? mounts[0]?.destination : undefined;
-  const folder = option(args, 'data-dir') ?? env.ETCD_DATA_DIR ?? only;
+  const folder = optionValue(args, 'data-dir') ?? env.ETCD_DATA_DIR ?? only;
   if (folder === undefined) throw new StackError('rejected', 'where it keeps them is not configured from outside');
   const { exitCode, output } = await engine.control.command(container.id, ['stat', '-c', '%d', folder]);
   const number = /^\d+$/.exec(output.trim())?.[0];

@@ -1,25 +1,25 @@
 import { byName } from '../../../base/topology.ts';
 import type { ContainerDetails } from '../../../engine/types.ts';
-import { option } from '../../find/command.ts';
+import { optionValue } from '../../find/command.ts';
 import {
-  aWhile,
-  type Breakable,
-  goesOn,
-  heldFor,
-  mended,
+  type DrillSupport,
+  holdFor,
+  holdUntilRecovered,
+  listOfName,
   newLeader,
-  nothingToMend,
-  only,
+  noDowntime,
+  nothingToUndo,
+  observationMs,
 } from '../../kit/drills/breakable.ts';
-import { predictEtcd, usualElectionMs } from './predict.ts';
+import { defaultElectionTimeoutMs, predictEtcd } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
-const untilReadOnly = 30_000;
+const untilReadOnlyMs = 30_000;
 const noLeader = 'no etcd leader can be seen: wait until there is one';
 
-export const drills: Breakable = {
+export const drills: DrillSupport = {
   roles: {
-    leader: { of: ({ etcd }) => only(etcd?.leader), missing: noLeader },
+    leader: { of: ({ etcd }) => listOfName(etcd?.leader), missing: noLeader },
     follower: {
       of: ({ etcd }) =>
         (etcd?.members ?? [])
@@ -47,24 +47,24 @@ export const drills: Breakable = {
       label: 'kill leader',
       does: 'Kills the container of the etcd leader; the others elect a new one, and Patroni keeps its leader.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.leader' }],
-      expects: { etcd: newLeader, patroni: goesOn },
-      ...mended,
+      expects: { etcd: newLeader, patroni: noDowntime },
+      ...holdUntilRecovered,
     },
     {
       id: 'etcd-follower-kill',
       label: 'kill follower',
       does: 'Kills an etcd follower; the quorum stands, and writes go on.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.follower' }],
-      expects: { etcd: goesOn, patroni: goesOn },
-      ...heldFor(aWhile),
+      expects: { etcd: noDowntime, patroni: noDowntime },
+      ...holdFor(observationMs),
     },
     {
       id: 'etcd-move-leader',
       label: 'move leader',
       does: 'Asks the etcd leader to hand over to a follower.',
       breaks: [{ fault: { kind: 'etcd-move-leader' }, target: 'etcd.leader' }],
-      expects: { etcd: { ...newLeader, outage: 'none' }, patroni: goesOn },
-      ...nothingToMend,
+      expects: { etcd: { ...newLeader, outage: 'none' }, patroni: noDowntime },
+      ...nothingToUndo,
     },
     {
       id: 'etcd-quorum-loss',
@@ -75,13 +75,13 @@ export const drills: Breakable = {
         etcd: { change: 'either', outage: 'until-healed' },
         patroni: { change: 'either', outage: 'until-healed' },
       },
-      hold: { ms: untilReadOnly },
+      hold: { ms: untilReadOnlyMs },
       beyondTolerance: true,
     },
   ],
-  facts: (containers) => ({ etcdElectionMs: Math.max(...containers.map(electionMs), 0) || usualElectionMs }),
+  facts: (containers) => ({ etcdElectionMs: Math.max(...containers.map(electionMs), 0) || defaultElectionTimeoutMs }),
   predict: predictEtcd,
 };
 
 const electionMs = ({ env, argv }: ContainerDetails): number =>
-  Number(option(argv, 'election-timeout') ?? env.ETCD_ELECTION_TIMEOUT) || usualElectionMs;
+  Number(optionValue(argv, 'election-timeout') ?? env.ETCD_ELECTION_TIMEOUT) || defaultElectionTimeoutMs;

@@ -1,16 +1,16 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import {
-  type Answer,
-  choreDeadlineMs,
+  finalReadTimeoutMs,
+  type LedgerConnection,
   type LedgerStore,
-  type Line,
-  readDeadlineMs,
-  wayTo,
+  ledgerAccessOf,
+  ledgerRequestTimeoutMs,
+  type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
 import { messageOf, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, listOf, textOf } from '../../kit/fields.ts';
-import { base64, fromBase64, openEtcdGateway, withPrefix } from '../ask/gateway.ts';
+import { base64, etcdPrefixRange, fromBase64, openEtcdGateway } from '../ask/gateway.ts';
 
 /** Keeps each response of the final read well below 1 MiB. */
 const pageSize = 2000;
@@ -18,10 +18,15 @@ const pageSize = 2000;
 /** A ledger store with one key per id, written through etcd's JSON gateway. Any member accepts writes for the cluster. */
 export function openEtcdStore(access: readonly Access[], run: string): LedgerStore {
   const prefix = `paws-top/ledger/${run}/`;
-  const range = withPrefix(prefix);
+  const range = etcdPrefixRange(prefix);
 
-  const ask = async (way: Access, path: string, body: Fields, deadlineMs = choreDeadlineMs): Promise<Fields> => {
-    const gateway = openEtcdGateway(way);
+  const send = async (
+    connection: Access,
+    path: string,
+    body: Fields,
+    deadlineMs = ledgerRequestTimeoutMs,
+  ): Promise<Fields> => {
+    const gateway = openEtcdGateway(connection);
     try {
       return await gateway.call(path, body, deadlineMs);
     } catch (error) {
@@ -30,11 +35,11 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
       gateway.close();
     }
   };
-  const askAny = async (path: string, body: Fields): Promise<Fields> => {
+  const sendToAnyMember = async (path: string, body: Fields): Promise<Fields> => {
     let last: unknown = null;
-    for (const way of access) {
+    for (const connection of access) {
       try {
-        return await ask(way, path, body);
+        return await send(connection, path, body);
       } catch (error) {
         last = error;
       }
@@ -46,29 +51,29 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
     system: 'etcd',
     spread: true,
     mostHung: Number.POSITIVE_INFINITY,
-    connect: (member) => openLine(wayTo(access, member), prefix),
+    connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), prefix),
     /** There is nothing to create, but this fails early if the gateway is missing or rejects our credentials. */
     async prepare() {
-      await askAny('/v3/kv/range', { ...range, count_only: true });
+      await sendToAnyMember('/v3/kv/range', { ...range, count_only: true });
     },
     /** The read is linearizable (etcd's default for ranges), and all pages come from the same revision. */
     async read(member) {
-      const way = wayTo(access, member);
+      const connection = ledgerAccessOf(access, member);
       const request = { ...range, keys_only: true, limit: pageSize };
       const ids = new Set<string>();
-      let page = parsePage(await ask(way, '/v3/kv/range', request, readDeadlineMs));
+      let page = parsePage(await send(connection, '/v3/kv/range', request, finalReadTimeoutMs));
       const { revision } = page;
       for (;;) {
         for (const key of page.keys) ids.add(key.slice(prefix.length));
         const last = page.keys.at(-1);
         if (!page.more || last === undefined) return ids;
         const rest = { ...request, key: base64(`${last}\0`), revision };
-        page = parsePage(await ask(way, '/v3/kv/range', rest, readDeadlineMs));
+        page = parsePage(await send(connection, '/v3/kv/range', rest, finalReadTimeoutMs));
       }
     },
     durability: async () => 'Raft majority, fsync',
     async clean() {
-      await askAny('/v3/kv/deleterange', range);
+      await sendToAnyMember('/v3/kv/deleterange', range);
     },
   };
 }
@@ -81,18 +86,18 @@ function parsePage({ header, kvs, more }: Fields) {
   };
 }
 
-function openLine(way: Access, prefix: string): Line {
-  const gateway = openEtcdGateway(way);
+function openLedgerConnection(connection: Access, prefix: string): LedgerConnection {
+  const gateway = openEtcdGateway(connection);
   let dead = false;
   return {
     /** A local read that opens the connection for later writes. Any member that responds accepts writes. */
     async check() {
-      await gateway.call('/v3/maintenance/status', {}, choreDeadlineMs);
+      await gateway.call('/v3/maintenance/status', {}, ledgerRequestTimeoutMs);
       return true;
     },
     async write(id) {
       try {
-        await gateway.call('/v3/kv/put', { key: base64(prefix + id), value: base64('1') }, choreDeadlineMs);
+        await gateway.call('/v3/kv/put', { key: base64(prefix + id), value: base64('1') }, ledgerRequestTimeoutMs);
         return { outcome: 'acked' };
       } catch (error) {
         dead = true;
@@ -110,9 +115,10 @@ function openLine(way: Access, prefix: string): Line {
  * space exceeded`, which a member also returns when it applies the write (etcd: server/etcdserver/apply.go,
  * quotaApplierV3).
  */
-function classify(error: unknown, subject: string): Answer {
+function classify(error: unknown, subject: string): WriteOutcome {
   const { kind, message } = socketFailure(subject, error);
   const why = kind === 'internal' ? messageOf(error) : message;
-  const harmless = kind === 'refused' || kind === 'unauthorized' || /etcdserver: too many requests/.test(message);
-  return harmless ? { outcome: 'failed', why, readOnly: false } : { outcome: 'indeterminate', why };
+  const isDefiniteFailure =
+    kind === 'refused' || kind === 'unauthorized' || /etcdserver: too many requests/.test(message);
+  return isDefiniteFailure ? { outcome: 'failed', why, readOnly: false } : { outcome: 'indeterminate', why };
 }

@@ -1,28 +1,28 @@
-import { isSilent, takesAway } from '../../kit/drills/fault-kinds.ts';
-import { networkTrouble } from '../../kit/drills/prediction-network.ts';
+import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
+import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
 import {
-  goesOn,
-  mending,
+  formatSecondsRange,
+  healingStep,
+  type PredictionInput,
+  type PredictionStep,
   predictionOf,
-  type Question,
-  type Step,
-  seconds,
-  step,
+  predictionStep,
+  predictNoDowntime,
 } from '../../kit/drills/prediction-steps.ts';
 import type { Fault, Prediction } from '../../kit/drills/types.ts';
 
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
-export const usualElectionMs = 1_000;
+export const defaultElectionTimeoutMs = 1_000;
 
 /** Describes how the faults affect etcd. `leader` is the fault on the leader; `stands` is true if a quorum remains. */
-export function etcdLoss({ broken, seen }: Question): {
+export function etcdLoss({ broken, seen }: PredictionInput): {
   readonly leader: Fault | null;
   readonly stands: boolean;
   readonly left: number;
   readonly needed: number;
 } {
   const etcd = seen.report.etcd;
-  const lost = broken.filter(({ fault, system }) => system === 'etcd' && takesAway(fault));
+  const lost = broken.filter(({ fault, system }) => system === 'etcd' && makesUnavailable(fault));
   const leader = lost.find(({ name }) => name === etcd?.leader)?.fault ?? null;
   const left = (etcd?.quorum.healthy ?? 0) - lost.length;
   const needed = etcd?.quorum.needed ?? 0;
@@ -30,37 +30,41 @@ export function etcdLoss({ broken, seen }: Question): {
 }
 
 /** Followers wait one to two election timeouts from the last heartbeat (every tenth of one) before they vote (etcd raft). */
-export function election(electionMs: number): Step {
-  const [least, most] = [0.9 * electionMs, 2 * electionMs];
-  const text = `followers wait ${seconds(least, most)} for a heartbeat, then vote within 0.5 s`;
-  return step(least, most + 500, text);
+export function etcdElectionStep(electionMs: number): PredictionStep {
+  const [minMs, maxMs] = [0.9 * electionMs, 2 * electionMs];
+  const text = `followers wait ${formatSecondsRange(minMs, maxMs)} for a heartbeat, then vote within 0.5 s`;
+  return predictionStep(minMs, maxMs + 500, text);
 }
 
 /** The step in which restarted members elect a leader after a quorum loss. */
-export const elected = (electionMs: number): Step =>
-  step(0, 3 * electionMs + 500, `then etcd elects within ${seconds(3 * electionMs + 500)}`);
+export const etcdReelectionStep = (electionMs: number): PredictionStep =>
+  predictionStep(0, 3 * electionMs + 500, `then etcd elects within ${formatSecondsRange(3 * electionMs + 500)}`);
 
 /** Predicts the downtime of writes to etcd. */
-export function predictEtcd(question: Question): Prediction {
-  const { broken, facts } = question;
-  const { etcdElectionMs = usualElectionMs } = facts;
-  const { leader, stands, left, needed } = etcdLoss(question);
+export function predictEtcd(scenario: PredictionInput): Prediction {
+  const { broken, facts } = scenario;
+  const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
+  const { leader, stands, left, needed } = etcdLoss(scenario);
   if (!stands) {
     const short = `${left} of ${needed} needed members are left, so that nobody can write`;
-    return predictionOf([step(0, 0, short), mending(question), elected(etcdElectionMs)]);
+    return predictionOf([predictionStep(0, 0, short), healingStep(scenario), etcdReelectionStep(etcdElectionMs)]);
   }
   if (leader?.kind === 'stop' || leader?.kind === 'restart') {
-    return predictionOf([step(0, etcdElectionMs, 'an etcd leader that is stopped hands over before it goes')]);
+    return predictionOf([
+      predictionStep(0, etcdElectionMs, 'an etcd leader that is stopped hands over before it goes'),
+    ]);
   }
   if (leader !== null) {
-    const late = isSilent(leader) ? [step(0, 500, 'clients of the silent member try another')] : [];
-    return predictionOf([election(etcdElectionMs), ...late]);
+    const late = isSilentFault(leader) ? [predictionStep(0, 500, 'clients of the silent member try another')] : [];
+    return predictionOf([etcdElectionStep(etcdElectionMs), ...late]);
   }
   if (broken.some(({ fault }) => fault.kind === 'etcd-move-leader')) {
-    return goesOn('the leader hands over within a heartbeat or two, without an election timeout');
+    return predictNoDowntime('the leader hands over within a heartbeat or two, without an election timeout');
   }
   const own = broken.filter(({ system }) => system === 'etcd');
-  const network = networkTrouble(own, 'answers');
+  const network = predictNetworkFaults(own, 'answers');
   if (network !== null) return network;
-  return goesOn(own.length > 0 ? 'the leader and its quorum stay, so writes go on' : 'nothing of etcd is broken');
+  return predictNoDowntime(
+    own.length > 0 ? 'the leader and its quorum stay, so writes go on' : 'nothing of etcd is broken',
+  );
 }

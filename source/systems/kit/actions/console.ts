@@ -12,7 +12,7 @@ export type ConsoleCommand = {
   readonly ownStatus: boolean;
 };
 
-export type ConsoleGround = {
+export type ConsoleContext = {
   readonly access: Access;
   readonly details: ContainerDetails;
   /** The client program found in the image. */
@@ -25,21 +25,21 @@ export type ConsoleGround = {
 export type SystemConsole = {
   /** Usable client programs, in order of preference. */
   readonly clients: readonly [string, ...string[]];
-  readonly command: (ground: ConsoleGround) => ConsoleCommand;
+  readonly command: (context: ConsoleContext) => ConsoleCommand;
 };
 
-export const leaveShell = 'exit or Ctrl+D';
+export const shellExitHint = 'exit or Ctrl+D';
 
 /** Runs the commands in sequence and then starts a shell. Without a shell, only the first command runs. */
-export function thenShell(
+export function commandsThenShell(
   commands: readonly string[],
-  { shell }: ConsoleGround,
+  { shell }: ConsoleContext,
 ): Pick<ConsoleCommand, 'argv' | 'leave' | 'ownStatus'> {
   if (shell === null) return { argv: commands[0]?.split(' ') ?? [], leave: '', ownStatus: true };
   const [runner] = shell[0] === 'busybox' ? [shell] : [['sh']];
   return {
     argv: [...(runner ?? []), '-c', [...commands, `exec ${shell.join(' ')}`].join('; ')],
-    leave: leaveShell,
+    leave: shellExitHint,
     ownStatus: false,
   };
 }

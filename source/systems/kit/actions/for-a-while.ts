@@ -1,14 +1,14 @@
-import type { ActionMeans } from '../types.ts';
-import type { Begun } from './leaving.ts';
+import type { ActionDependencies } from '../types.ts';
+import type { PreparedSwitchover } from './leaving.ts';
 
 /**
  * Runs `work` with temporarily changed settings. The old values are journaled first and always restored, in reverse
  * order. If restoring fails, the journal entry remains. @throws the error of `work`, or StackError
  */
-export async function forAWhile<T>(
-  { means, say }: { readonly means: Pick<ActionMeans, 'keep'>; readonly say: (text: string) => void },
+export async function withTemporaryChanges<T>(
+  { means, say }: { readonly means: Pick<ActionDependencies, 'keep'>; readonly say: (text: string) => void },
   what: string,
-  changes: readonly Pick<Begun, 'undo' | 'putBack'>[],
+  changes: readonly Pick<PreparedSwitchover, 'undo' | 'putBack'>[],
   work: () => Promise<T>,
 ): Promise<T> {
   const release = await means.keep(

@@ -1,17 +1,17 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Running } from '../types.ts';
-import type { Leadership, Moving } from './operations.ts';
+import type { ActionRunContext } from '../types.ts';
+import type { Leadership, SwitchoverContext } from './operations.ts';
 
 /** Patroni needs one or two loops to make another replica the synchronous standby. */
-const heirDeadlineMs = 45_000;
-export const takenDeadlineMs = 45_000;
+const candidateTimeoutMs = 45_000;
+export const takeoverTimeoutMs = 45_000;
 
 /**
  * Switches leadership over to the best remaining candidate, and resolves once the leader has changed. Does nothing if
  * there is no leader. @throws StackError
  */
 export async function handOver(
-  running: Moving & Pick<Running, 'seen'>,
+  running: SwitchoverContext & Pick<ActionRunContext, 'seen'>,
   leadership: Leadership,
   /** A null `to` selects the best candidate. Members listed in `without` are excluded. */
   { to = null, without = [] }: { readonly to?: string | null; readonly without?: readonly string[] } = {},
@@ -19,7 +19,7 @@ export async function handOver(
   const { means, say, signal } = running;
   const leader = leadership.leader((means.seen() ?? running.seen).report);
   if (leader === null) return;
-  const candidate = to ?? (await heirOf(running, leadership, without));
+  const candidate = to ?? (await waitForCandidate(running, leadership, without));
   say(`${leader} hands over to ${candidate}`);
   await leadership.move(running, { leader, candidate });
   const what = `${candidate} leads instead of ${leader}`;
@@ -28,14 +28,18 @@ export async function handOver(
       const now = leadership.leader(report);
       return now !== null && now !== leader;
     },
-    { deadlineMs: takenDeadlineMs, what, signal },
+    { deadlineMs: takeoverTimeoutMs, what, signal },
   );
   say(what);
 }
 
-async function heirOf({ means, signal }: Moving, { heirs }: Leadership, without: readonly string[]): Promise<string> {
+async function waitForCandidate(
+  { means, signal }: SwitchoverContext,
+  { heirs }: Leadership,
+  without: readonly string[],
+): Promise<string> {
   const seen = await means.until((now) => heirs(now, without).length > 0, {
-    deadlineMs: heirDeadlineMs,
+    deadlineMs: candidateTimeoutMs,
     what: 'a member that can take over',
     signal,
   });

@@ -1,64 +1,65 @@
-import type { System } from '../../../base/topology.ts';
-import type { Running, Seen, Target } from '../types.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { ActionRunContext, StackState, Target } from '../types.ts';
 import type { Operations } from './operations.ts';
-import { containerRow, memberBehind } from './targets.ts';
+import { containerRow, memberOfTarget } from './targets.ts';
 
 /** Time allowed for a started member to become healthy, in ms. */
-export const wellDeadlineMs = 120_000;
+export const healthyTimeoutMs = 120_000;
 /** Time allowed for a system's remaining members to stabilise, in ms. */
-const settledDeadlineMs = 60_000;
+const settleTimeoutMs = 60_000;
 
 /** Masks the numbers in a reason, so that `out of space (…)` counts as the same reason at 15M and at 8M. */
-const gist = (text: string): string => text.replace(/\d[\d.,]*/g, '…');
+const maskNumbers = (text: string): string => text.replace(/\d[\d.,]*/g, '…');
 
-const gistsOf = ({ report }: Seen): ReadonlySet<string> =>
-  new Set(report.verdict.reasons.map(({ text }) => gist(text)));
+const maskedReasonsOf = ({ report }: StackState): ReadonlySet<string> =>
+  new Set(report.verdict.reasons.map(({ text }) => maskNumbers(text)));
 
 /** Whether the container is healthy and its member has responded after `since` (epoch ms) with only `known` problems. */
-function isWell(target: Target, seen: Seen, since: number, known: ReadonlySet<string>): boolean {
+function isHealthy(target: Target, seen: StackState, since: number, known: ReadonlySet<string>): boolean {
   const row = containerRow(target, seen);
   if (row?.state !== 'running' || row.health === 'starting' || row.health === 'unhealthy') return false;
-  const member = memberBehind(target, seen);
+  const member = memberOfTarget(target, seen);
   if (member === null) return seen.snapshot.at >= since;
   const probed = seen.snapshot[member.system]?.find(({ name }) => name === member.name);
   if (probed?.reading.status !== 'ok' || (probed.reading.at ?? 0) < since) return false;
   return !seen.report.verdict.reasons.some(
-    ({ system, member: name, text }) => system === member.system && name === member.name && !known.has(gist(text)),
+    ({ system, member: name, text }) =>
+      system === member.system && name === member.name && !known.has(maskNumbers(text)),
   );
 }
 
 /** Waits until the target is healthy, ignoring problems that it already had in `before`. @throws StackError `timeout` */
-export async function untilWell(
-  { means, signal }: Running,
+export async function waitUntilHealthy(
+  { means, signal }: ActionRunContext,
   target: Target,
   since: number,
-  before?: Seen,
-): Promise<Seen> {
-  const known = before === undefined ? new Set<string>() : gistsOf(before);
-  return means.until((seen) => isWell(target, seen, since, known), {
-    deadlineMs: wellDeadlineMs,
+  before?: StackState,
+): Promise<StackState> {
+  const known = before === undefined ? new Set<string>() : maskedReasonsOf(before);
+  return means.until((seen) => isHealthy(target, seen, since, known), {
+    deadlineMs: healthyTimeoutMs,
     what: `${target.name} is healthy again`,
     signal,
   });
 }
 
 /** Returns the reasons that concern a system as a whole rather than one member. */
-export const clusterReasons = (system: System, { report }: Seen): readonly string[] =>
+export const clusterReasons = (system: SystemName, { report }: StackState): readonly string[] =>
   report.verdict.reasons
     .filter((reason) => reason.system === system && reason.member === undefined)
     .map(({ text }) => text);
 
 /** Waits until the system as a whole has no problems other than those it had before. @throws StackError `timeout` */
 export async function untilSettled(
-  { means, signal }: Running,
-  system: System,
-  how: { readonly before: Seen; readonly since: number; readonly settled?: Operations['settled'] },
-): Promise<Seen> {
-  const { before, since, settled = () => true } = how;
-  const known = new Set(clusterReasons(system, before).map(gist));
-  const fulfilled = (seen: Seen): boolean =>
+  { means, signal }: ActionRunContext,
+  system: SystemName,
+  options: { readonly before: StackState; readonly since: number; readonly settled?: Operations['settled'] },
+): Promise<StackState> {
+  const { before, since, settled = () => true } = options;
+  const known = new Set(clusterReasons(system, before).map(maskNumbers));
+  const fulfilled = (seen: StackState): boolean =>
     seen.snapshot.at >= since &&
-    clusterReasons(system, seen).every((text) => known.has(gist(text))) &&
+    clusterReasons(system, seen).every((text) => known.has(maskNumbers(text))) &&
     settled(before, seen, since);
-  return means.until(fulfilled, { deadlineMs: settledDeadlineMs, what: `${system} has settled`, signal });
+  return means.until(fulfilled, { deadlineMs: settleTimeoutMs, what: `${system} has settled`, signal });
 }

@@ -1,8 +1,8 @@
-import type { System } from '../../../base/topology.ts';
+import type { SystemName } from '../../../base/topology.ts';
 import type { Access } from '../../../engine/types.ts';
 import type { Reason } from '../../../stack/report.ts';
 import type { Fields } from '../fields.ts';
-import type { ActionMeans, ActionUndo, Seen } from '../types.ts';
+import type { ActionDependencies, ActionUndo, StackState } from '../types.ts';
 
 /** One step of a profile change. Steps run in order, and each must meet its condition before the next begins. */
 export type ProfileStep = {
@@ -21,22 +21,22 @@ export type ProfileStep = {
 };
 
 /** A system's checks and steps for removing members permanently, as in a profile change. */
-export type Leaving = {
+export type ScaleDownRules = {
   /** Reads the live settings that a plan depends on. @throws StackError if no member responds */
   readonly settings?: (access: readonly Access[]) => Promise<Fields>;
   /** Whether an earlier change is still taking effect, so that the plan may soon be different. */
-  readonly settling?: (seen: Seen, settings: Fields) => boolean;
+  readonly settling?: (seen: StackState, settings: Fields) => boolean;
   /** Returns a message explaining why the members cannot be removed, regardless of the leader; null if they can. */
-  readonly obstacle?: (parting: Parting) => string | null;
+  readonly obstacle?: (context: ScaleDownContext) => string | null;
   /** Plans a switchover if the leader is removed. Returns a message if that is impossible, or null if none is needed. */
-  readonly move?: (parting: Parting) => Move | string | null;
+  readonly move?: (context: ScaleDownContext) => PlannedSwitchover | string | null;
   /** Returns messages about other effects on clients and about lost redundancy. */
-  readonly effects?: (seen: Seen | null, sizes: Sizes) => readonly string[];
-  readonly forget?: Forgetting;
+  readonly effects?: (seen: StackState | null, sizes: MemberCountChange) => readonly string[];
+  readonly forget?: ForgetRemovedMembers;
 };
 
-export type Parting = {
-  readonly seen: Seen;
+export type ScaleDownContext = {
+  readonly seen: StackState;
   /** Whether the member with this name remains. */
   readonly stays: (name: string) => boolean;
   /** True if members of a system that depends on this one remain. */
@@ -46,11 +46,11 @@ export type Parting = {
 };
 
 /** Whether any members are removed (`leave`) or added (`come`), and how many there are afterwards (`left`). */
-export type Sizes = { readonly leave: boolean; readonly come: boolean; readonly left: number };
+export type MemberCountChange = { readonly leave: boolean; readonly come: boolean; readonly left: number };
 
 /** A planned switchover. `from` and `to` are member names. */
-export type Move = {
-  readonly system: System;
+export type PlannedSwitchover = {
+  readonly system: SystemName;
   readonly from: string;
   readonly to: string;
   /** Whether `to` could take over now; false if it is still starting. */
@@ -59,22 +59,22 @@ export type Move = {
   readonly effect: string;
   readonly steps: (settings: Fields) => readonly ProfileStep[];
   /** Reads the current state of the settings that the switchover will change. @throws StackError */
-  readonly begin: (access: readonly Access[]) => Promise<Begun>;
+  readonly begin: (access: readonly Access[]) => Promise<PreparedSwitchover>;
   /** Whether the former leader can be stopped without leaving work unfinished. If omitted, it can be stopped at once. */
-  readonly follows?: (seen: Seen) => boolean;
+  readonly follows?: (seen: StackState) => boolean;
 };
 
-export type Begun = {
+export type PreparedSwitchover = {
   /** The journal step that undoes the temporary changes; null if there are none. */
   readonly undo: ActionUndo | null;
   /** Reverts the temporary changes, whatever the outcome. Returns a message, or null if not needed. @throws StackError */
   readonly putBack: () => Promise<string | null>;
   /** Resolves once the new leader has taken over. @throws StackError */
-  readonly run: (moving: MoveMeans) => Promise<void>;
+  readonly run: (moving: SwitchoverDependencies) => Promise<void>;
 };
 
-export type MoveMeans = {
-  readonly means: ActionMeans;
+export type SwitchoverDependencies = {
+  readonly means: ActionDependencies;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
   /** Called with the kind of each step as it begins. */
@@ -84,20 +84,24 @@ export type MoveMeans = {
 };
 
 /** Makes the remaining members forget the members that were permanently removed. */
-export type Forgetting = {
+export type ForgetRemovedMembers = {
   readonly kind: string;
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */
-  readonly step: (names: readonly string[], gone: ReadonlySet<string | null>, seen: Seen | null) => ProfileStep | null;
+  readonly step: (
+    names: readonly string[],
+    gone: ReadonlySet<string | null>,
+    seen: StackState | null,
+  ) => ProfileStep | null;
   /** Returns a message if forgetting would resolve all of these reasons, otherwise null. */
   readonly cures: (reasons: readonly Reason[]) => string | null;
   readonly run: (
-    means: ActionMeans,
-    how: { readonly say: (text: string) => void; readonly signal: AbortSignal },
+    dependencies: ActionDependencies,
+    options: { readonly say: (text: string) => void; readonly signal: AbortSignal },
   ) => Promise<unknown>;
 };
 
 /** Returns a warning such as `Redis has one member and no spare` if removing members leaves at most one. */
-export function redundancy(word: string, { leave, left }: Sizes): readonly string[] {
+export function redundancyWarnings(systemTitle: string, { leave, left }: MemberCountChange): readonly string[] {
   if (!leave || left > 1) return [];
-  return [left === 0 ? `${word} is there no more` : `${word} has one member and no spare`];
+  return [left === 0 ? `${systemTitle} is there no more` : `${systemTitle} has one member and no spare`];
 }

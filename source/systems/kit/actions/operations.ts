@@ -1,25 +1,25 @@
 import { list } from '../../../base/format.ts';
 import type { Report } from '../../../stack/report.ts';
-import type { Strings } from '../connection-parts.ts';
-import type { Action, ActionMeans, Choice, Running, Seen } from '../types.ts';
+import type { ConnectionStringsBuilder } from '../connection-parts.ts';
+import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
 import type { SystemConsole } from './console.ts';
-import type { Leaving } from './leaving.ts';
-import type { Needs } from './needed.ts';
+import type { ScaleDownRules } from './leaving.ts';
+import type { RestartRequirements } from './needed.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
 export type Operations = {
   /** The system's own actions, listed above and below the rolling restart that every system has. */
   readonly actions?: { readonly above?: readonly Action[]; readonly below?: readonly Action[] };
   /** Returns a sentence on the impact on clients while other members take over from these. */
-  readonly spares: (names: readonly string[], away: Away, seen: Seen) => string;
+  readonly spares: (names: readonly string[], away: MemberOutage, seen: StackState) => string;
   /** Describes what fails when only `left` members respond, as a clause without a period; null if the system keeps working. */
-  readonly breaks: (left: number, away: Away, seen: Seen) => string | null;
+  readonly breaks: (left: number, away: MemberOutage, seen: StackState) => string | null;
   /** Describes the impact when a system that this one depends on fails, as the end of a sentence. */
-  readonly bereft?: (seen: Seen) => string;
+  readonly bereft?: (seen: StackState) => string;
   /** Describes the impact of pausing every process of the stack. */
   readonly asleep?: {
     /** The sentence shown before the pause. */
-    readonly before: (seen: Seen) => string;
+    readonly before: (seen: StackState) => string;
     /** The clause shown after the pause, without a period. */
     readonly after: string;
     /** Whether the system is still recovering from the pause. If omitted, it recovers immediately. */
@@ -28,27 +28,27 @@ export type Operations = {
   /** Omitted if the system has no leader. */
   readonly leadership?: Leadership;
   /** Rules for restarting from existing data with only some of the members. */
-  readonly needed?: Needs;
+  readonly needed?: RestartRequirements;
   /** Rules for adding and removing members permanently. */
-  readonly leaving?: Leaving;
+  readonly leaving?: ScaleDownRules;
   /** An extra check, beyond the report, that the system has stabilised. Uses the state observed after `since` (epoch ms). */
-  readonly settled?: (before: Seen, now: Seen, since: number) => boolean;
+  readonly settled?: (before: StackState, now: StackState, since: number) => boolean;
   /** Dumps all of the system's data to a file, and restores it. */
   readonly dump?: Dump;
   readonly console?: SystemConsole;
   /** The console for managing the whole cluster; defaults to `console`. */
   readonly clusterConsole?: SystemConsole;
-  readonly connections?: Strings;
+  readonly connections?: ConnectionStringsBuilder;
 };
 
 export type Dump = {
   /** Selects the member to dump from. @throws StackError if none is available */
-  readonly from: (means: ActionMeans) => Promise<{
+  readonly from: (dependencies: ActionDependencies) => Promise<{
     readonly member: string;
     /** Writes the file completely or not at all. Returns a message describing the dump. @throws StackError */
     readonly write: (
       path: string,
-      how: { readonly signal: AbortSignal; readonly onBytes?: (size: number) => void },
+      options: { readonly signal: AbortSignal; readonly onBytes?: (size: number) => void },
     ) => Promise<string>;
   }>;
   /** Validates a file before any connection is made. @throws StackError `precondition` unless it is a complete dump */
@@ -58,33 +58,37 @@ export type Dump = {
 };
 
 /** The restore option that drops the old data before loading the new data. */
-export const inPlaceChoice: Choice = { id: 'in-place', label: 'drop the old data, then restore' };
+export const inPlaceChoice: ActionChoice = { id: 'in-place', label: 'drop the old data, then restore' };
 
 /** Describes a system's leader, its failover candidates, and how to do a graceful switchover. */
 export type Leadership = {
   /** Null if there is no leader. */
   readonly leader: (report: Report) => string | null;
   /** Returns the failover candidates that could take over now, best first, excluding those in `without`. */
-  readonly heirs: (seen: Seen, without: readonly string[]) => readonly string[];
+  readonly heirs: (seen: StackState, without: readonly string[]) => readonly string[];
   /** Returns the member that becomes a candidate once the current candidates are gone. If omitted, there is none. */
-  readonly nextHeir?: (seen: Seen, without: readonly string[]) => string | undefined;
+  readonly nextHeir?: (seen: StackState, without: readonly string[]) => string | undefined;
   /** Whether commits wait for this member's acknowledgement (a synchronous standby). */
   readonly confirms?: (name: string, report: Report) => boolean;
   /** Describes the impact on clients if the leader stops without a switchover. `heir`: a failover candidate exists. */
-  readonly stops: (leader: string, how: { readonly away: Away; readonly heir: boolean }, seen: Seen) => string;
+  readonly stops: (
+    leader: string,
+    options: { readonly away: MemberOutage; readonly heir: boolean },
+    seen: StackState,
+  ) => string;
   /** Describes the impact of a switchover, as the rest of a sentence that begins with the leader's name. */
   readonly handsOver: string;
   /** Returns the exact requests that a switchover sends. */
-  readonly literal: (move: HandOver, seen: Seen) => readonly string[];
+  readonly literal: (move: HandOver, seen: StackState) => readonly string[];
   /** Sends the switchover request. @throws StackError */
-  readonly move: (running: Moving, move: HandOver) => Promise<void>;
+  readonly move: (running: SwitchoverContext, move: HandOver) => Promise<void>;
 };
 
 export type HandOver = { readonly leader: string; readonly candidate: string };
-export type Moving = Pick<Running, 'means' | 'say' | 'signal'>;
+export type SwitchoverContext = Pick<ActionRunContext, 'means' | 'say' | 'signal'>;
 
 /** How members are taken out of service. `verb` is used in messages such as "then stop". */
-export type Away = {
+export type MemberOutage = {
   readonly verb: 'stop' | 'restart' | 'pause' | 'recreate' | 'remove';
   /** The members come back automatically, one at a time. */
   readonly passing: boolean;
@@ -95,9 +99,9 @@ export type Away = {
 };
 
 /** Formats a message such as `etcd3: etcd keeps its quorum and its leader, with less to spare.` */
-export const goesOn = (names: readonly string[], what: string, { passing }: Away): string =>
+export const describeToleratedLoss = (names: readonly string[], what: string, { passing }: MemberOutage): string =>
   `${list(names)}: ${what}${passing ? '' : ', with less to spare'}.`;
 
 /** Describes how long the downtime lasts when no member takes over. */
-export const untilBack = ({ passing }: Away): string =>
+export const describeDowntimeEnd = ({ passing }: MemberOutage): string =>
   passing ? 'until it is back' : 'until one that can take over is there';

@@ -1,8 +1,8 @@
 import { StackError, toProblem } from '../../../base/errors.ts';
 import type { Access, Engine } from '../../../engine/types.ts';
 import type { RunUndo } from '../../system.ts';
-import type { ActionMeans, Running, Seen, SystemUndo } from '../types.ts';
-import { wayTo } from './targets.ts';
+import type { ActionDependencies, ActionRunContext, StackState, SystemUndo } from '../types.ts';
+import { findMemberAccess } from './targets.ts';
 
 type Change = {
   readonly what: string;
@@ -16,11 +16,11 @@ type Change = {
  * may still have taken effect. The journal entry remains until the rollback is verified. @throws StackError
  */
 export async function withRollback<T>(
-  means: Pick<ActionMeans, 'keep'>,
+  dependencies: Pick<ActionDependencies, 'keep'>,
   { what, steps, undo }: Change,
   apply: () => Promise<T>,
 ): Promise<T> {
-  const release = await means.keep(what, steps);
+  const release = await dependencies.keep(what, steps);
   let result: T;
   try {
     result = await apply();
@@ -50,7 +50,7 @@ export const undoInMemory =
     const { member, container } = step.data;
     const isListed = access.some((one) => one.member.container === container);
     if (container && (await hasEnded(engine, String(container), isListed))) return null;
-    return undo(await wayTo({ access: async () => access }, step.system, String(member)), step);
+    return undo(await findMemberAccess({ access: async () => access }, step.system, String(member)), step);
   };
 
 /** Whether the container is stopped or removed. @throws StackError if it may be on a host that does not respond */
@@ -63,7 +63,10 @@ async function hasEnded(engine: Engine, name: string, isListed: boolean): Promis
 const displayTimeoutMs = 3_000;
 
 /** Waits for a poll to show a change that is already confirmed, so that the menu offers the opposite action. */
-export async function untilDisplayed({ means, signal }: Running, isDisplayed: (seen: Seen) => boolean): Promise<void> {
+export async function untilDisplayed(
+  { means, signal }: ActionRunContext,
+  isDisplayed: (seen: StackState) => boolean,
+): Promise<void> {
   await means.until(isDisplayed, { deadlineMs: displayTimeoutMs, what: 'the next poll', signal }).catch((error) => {
     if (!(error instanceof StackError) && !signal.aborted) throw error;
   });

@@ -1,42 +1,44 @@
 import type { Access, ContainerDetails } from '../../../engine/types.ts';
 import type { Report } from '../../../stack/report.ts';
-import type { Question } from './prediction-steps.ts';
-import type { Drill, Expectation, Facts, Measured, Prediction, Seen } from './types.ts';
+import type { PredictionInput } from './prediction-steps.ts';
+import type { Drill, DrillFacts, Expectation, MeasuredSystem, Prediction, StackState } from './types.ts';
 
 /** A system's drill definitions, and the hooks that drills use to plan and predict. */
-export type Breakable = {
+export type DrillSupport = {
   /** The roles that a drill file can target, by the name after `patroni.`. The leader role comes first, if there is one. */
-  readonly roles: Readonly<Record<string, Role>>;
+  readonly roles: Readonly<Record<string, DrillTargetRole>>;
   /** The drills that inject a fault into this system, even if other systems are affected too. */
-  readonly drills: readonly Sketch[];
+  readonly drills: readonly DrillDefinition[];
   /** Returns messages about anything, besides a verdict that is not ok, that blocks drills involving this system. */
-  readonly obstacles?: (seen: Seen) => readonly string[];
+  readonly obstacles?: (seen: StackState) => readonly string[];
   /** Adapts a drill of any system to the live stack. Must be idempotent. */
-  readonly adapt?: (drill: Drill, seen: Seen, facts: Facts) => Drill;
+  readonly adapt?: (drill: Drill, seen: StackState, facts: DrillFacts) => Drill;
   /** Inputs for predictions. `facts` come from containers; `lastFacts` change fast and are read just before injection. */
-  readonly facts?: (containers: readonly ContainerDetails[]) => Partial<Facts>;
-  readonly lastFacts?: (access: readonly Access[]) => Promise<Partial<Facts>>;
+  readonly facts?: (containers: readonly ContainerDetails[]) => Partial<DrillFacts>;
+  readonly lastFacts?: (access: readonly Access[]) => Promise<Partial<DrillFacts>>;
   /** For a system that accepts writes: predicts the time from injection to the first durable write. */
-  readonly predict?: (question: Question) => Prediction;
+  readonly predict?: (question: PredictionInput) => Prediction;
   /** For drills that block writes until healed: ms from injection until writes have stopped. Immediately if omitted. */
-  readonly stopsByMs?: (seen: Seen) => number;
+  readonly stopsByMs?: (seen: StackState) => number;
 };
 
 /** `missing` is the message that explains what to do if no member has the role. */
-export type Role = { readonly of: (report: Report) => readonly string[]; readonly missing: string };
+export type DrillTargetRole = { readonly of: (report: Report) => readonly string[]; readonly missing: string };
 
 /** A drill definition that lists only the expectations that differ from each system's defaults. */
-export type Sketch = Omit<Drill, 'expects'> & { readonly expects: Readonly<Record<Measured, Held>> };
-export type Held = Pick<Expectation, 'change'> & Partial<Expectation>;
+export type DrillDefinition = Omit<Drill, 'expects'> & {
+  readonly expects: Readonly<Record<MeasuredSystem, ExpectationOverrides>>;
+};
+export type ExpectationOverrides = Pick<Expectation, 'change'> & Partial<Expectation>;
 
-export const newLeader: Held = { change: 'new-leader' };
-export const sameLeader: Held = { change: 'same-leader' };
-export const goesOn: Held = { change: 'same-leader', outage: 'none', loss: 'none' };
+export const newLeader: ExpectationOverrides = { change: 'new-leader' };
+export const sameLeader: ExpectationOverrides = { change: 'same-leader' };
+export const noDowntime: ExpectationOverrides = { change: 'same-leader', outage: 'none', loss: 'none' };
 
-export const mended = { hold: 'recovered', beyondTolerance: false } as const;
-export const nothingToMend = { hold: 'none', beyondTolerance: false } as const;
-export const heldFor = (ms: number) => ({ hold: { ms }, beyondTolerance: false }) as const;
+export const holdUntilRecovered = { hold: 'recovered', beyondTolerance: false } as const;
+export const nothingToUndo = { hold: 'none', beyondTolerance: false } as const;
+export const holdFor = (ms: number) => ({ hold: { ms }, beyondTolerance: false }) as const;
 /** How long a fault that does not stop writes is observed, in ms. */
-export const aWhile = 10_000;
+export const observationMs = 10_000;
 
-export const only = (name: string | null | undefined): readonly string[] => (name == null ? [] : [name]);
+export const listOfName = (name: string | null | undefined): readonly string[] => (name == null ? [] : [name]);

@@ -1,32 +1,32 @@
-import type { DrillPlan, Measured } from './types.ts';
+import type { DrillPlan, MeasuredSystem } from './types.ts';
 
 /** The watchdog undoes a fault this long after the latest time at which the drill should have undone it, in ms. */
-const grace = 30_000;
+const watchdogGraceMs = 30_000;
 /** Minimum hold time in ms: Patroni's shortest allowed lease plus 5 s. It also allows a second Sentinel election. */
-const leastHoldDown = 25_000;
+const minHoldMs = 25_000;
 
 /** Timeout in ms for a drill with nothing to undo, so that it ends even if writes never resume. */
 export const noHoldMs = 60_000;
 
 type Timed = Pick<DrillPlan, 'drill' | 'predictions'>;
 
-const longest = (plan: Timed): number =>
+const longestPredictionMs = (plan: Timed): number =>
   Math.max(0, ...Object.values(plan.predictions).map((prediction) => prediction.maxMs));
 
 /** The offset of the last fault from the first, in ms. */
-const lastMs = (plan: DrillPlan): number => Math.max(0, ...plan.breaks.map(({ afterMs = 0 }) => afterMs));
+const lastFaultOffsetMs = (plan: DrillPlan): number => Math.max(0, ...plan.breaks.map(({ afterMs = 0 }) => afterMs));
 
 /**
  * How long a drill waits for a system's writes before it heals, in ms. A failover may be slower than predicted and
  * still meet its target, and healing sooner would let the old leader win the election. If only healing can restore
  * writes, the target is not waited for, because the drill would then miss it.
  */
-export function recoveryWaitMs(plan: Timed, system: Measured): number {
+export function recoveryWaitMs(plan: Timed, system: MeasuredSystem): number {
   const { hold, expects } = plan.drill;
   const { targetMs = 0, outage } = expects[system] ?? {};
   if (hold === 'none') return Math.max(noHoldMs, targetMs);
   const needsHealing = outage === 'until-healed' || plan.predictions[system]?.untilHealed === true;
-  return Math.max(leastHoldDown, longest(plan), needsHealing ? 0 : targetMs);
+  return Math.max(minHoldMs, longestPredictionMs(plan), needsHealing ? 0 : targetMs);
 }
 
 const longestWaitMs = (plan: Timed): number =>
@@ -40,8 +40,13 @@ export function holdDownMs(plan: Timed): number {
 }
 
 /** When the watchdog undoes the fault, in ms from injection: the predicted time, the hold time and 30 s. */
-export function deadlineMs(plan: DrillPlan): number {
+export function watchdogDelayMs(plan: DrillPlan): number {
   const { hold } = plan.drill;
-  if (hold === 'recovered') return lastMs(plan) + holdDownMs(plan) + grace;
-  return lastMs(plan) + longest(plan) + (hold === 'none' ? longestWaitMs(plan) : hold.ms) + grace;
+  if (hold === 'recovered') return lastFaultOffsetMs(plan) + holdDownMs(plan) + watchdogGraceMs;
+  return (
+    lastFaultOffsetMs(plan) +
+    longestPredictionMs(plan) +
+    (hold === 'none' ? longestWaitMs(plan) : hold.ms) +
+    watchdogGraceMs
+  );
 }

@@ -2,7 +2,7 @@ import type { ActionUndo } from '../types.ts';
 import type { Fault, Undo } from './types.ts';
 
 /** Whether the fault makes the member unavailable until it is undone. */
-export const takesAway = ({ kind }: Fault): boolean =>
+export const makesUnavailable = ({ kind }: Fault): boolean =>
   kind === 'kill' ||
   kind === 'stop' ||
   kind === 'restart' ||
@@ -14,7 +14,8 @@ export const takesAway = ({ kind }: Fault): boolean =>
 export const isNetworkFault = ({ kind }: Fault): boolean => kind === 'delay' || kind === 'loss' || kind === 'rate';
 
 /** Whether peers see timeouts rather than a closed connection. */
-export const isSilent = ({ kind }: Fault): boolean => kind === 'pause' || kind === 'partition' || kind === 'isolate';
+export const isSilentFault = ({ kind }: Fault): boolean =>
+  kind === 'pause' || kind === 'partition' || kind === 'isolate';
 
 /** Formats a fault for use in a sentence: `kill`, `partition from etcd and patroni`, `delay of 100 ms`. */
 export function faultName(fault: Fault): string {
@@ -33,4 +34,4 @@ export function faultName(fault: Fault): string {
 }
 
 /** Whether the undo step must be run by a system's own code, such as `redis-settle`. */
-export const isSettle = (undo: Undo): undo is ActionUndo => undo.op === 'system' || undo.op.endsWith('-settle');
+export const isSystemUndoStep = (undo: Undo): undo is ActionUndo => undo.op === 'system' || undo.op.endsWith('-settle');

@@ -1,19 +1,19 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
-import type { Measured } from './types.ts';
+import type { MeasuredSystem } from './types.ts';
 
 /** The outcome of a write. `readOnly` is true if the member responded that it does not accept writes. */
-export type Answer =
+export type WriteOutcome =
   | { readonly outcome: 'acked' }
   | { readonly outcome: 'failed'; readonly why: string; readonly readOnly: boolean }
   | { readonly outcome: 'indeterminate'; readonly why: string };
 
 /** A connection to one member, for one request at a time. The caller enforces timeouts by closing it. */
-export type Line = {
+export type LedgerConnection = {
   /** Connects if necessary and returns whether the member accepts writes. Rejects if it cannot connect; nothing is written. */
   check(): Promise<boolean>;
   /** Call only after `check`. Never rejects. */
-  write(id: string): Promise<Answer>;
+  write(id: string): Promise<WriteOutcome>;
   isDead(): boolean;
   /** Destroys the socket without cancelling requests or notifying the server. */
   close(): void;
@@ -21,14 +21,14 @@ export type Line = {
 
 /** Stores one run's ids in one system. Its methods run before and after the drill and have their own timeouts. */
 export type LedgerStore = {
-  readonly system: Measured;
+  readonly system: MeasuredSystem;
   /** Every member accepts writes for the whole cluster, so the write rate is divided among them. */
   readonly spread: boolean;
   /** The members are proxies: one connection may hang or reach a read-only server while the next one succeeds. */
   readonly passes?: true;
   /** After this many consecutive abandoned writes, each of which leaves a server process waiting, the rate is reduced. */
   readonly mostHung: number;
-  connect(member: string): Line;
+  connect(member: string): LedgerConnection;
   /** @throws StackError */
   prepare(): Promise<void>;
   /** The server's own name for the database that is written to; a pooler may serve it under an alias. @throws StackError */
@@ -42,12 +42,12 @@ export type LedgerStore = {
 };
 
 /** Per-member timeout for requests other than writes. The final read gets longer, as it may wait for a restarted standby. */
-export const choreDeadlineMs = 5000;
-export const readDeadlineMs = 15_000;
+export const ledgerRequestTimeoutMs = 5000;
+export const finalReadTimeoutMs = 15_000;
 
 /** Finds the connection details of a ledger member. @throws StackError if there is no member of that name */
-export function wayTo(access: readonly Access[], member: string): Access {
-  const way = access.find((one) => one.member.name === member);
-  if (way === undefined) throw new StackError('unreachable', `${member} cannot be written to from here`);
-  return way;
+export function ledgerAccessOf(access: readonly Access[], member: string): Access {
+  const memberAccess = access.find((one) => one.member.name === member);
+  if (memberAccess === undefined) throw new StackError('unreachable', `${member} cannot be written to from here`);
+  return memberAccess;
 }

@@ -1,8 +1,8 @@
 import type { Access } from '../../../engine/types.ts';
-import type { Measured } from './types.ts';
+import type { MeasuredSystem } from './types.ts';
 
 /** One attempted write. Times are ms on the process's monotonic clock (`performance.now()`). */
-export type Attempt = {
+export type WriteAttempt = {
   readonly id: string;
   readonly member: string;
   readonly sentAt: number;
@@ -14,7 +14,7 @@ export type Attempt = {
   readonly why: string | null;
 };
 
-export type Counts = {
+export type WriteCounts = {
   readonly attempted: number;
   readonly acked: number;
   readonly failed: number;
@@ -27,7 +27,7 @@ export type Counts = {
  * connection.
  */
 export type Ledger = {
-  readonly system: Measured;
+  readonly system: MeasuredSystem;
   /** Any member accepts writes for the whole cluster. */
   readonly spread: boolean;
   /** The database that holds the ids, if they are written through a proxy. */
@@ -41,10 +41,10 @@ export type Ledger = {
    */
   insist(member: string): void;
   /** Returns the attempts so far in sending order. It is always the same array, which keeps growing. */
-  attempts(): readonly Attempt[];
-  counts(): Counts;
+  attempts(): readonly WriteAttempt[];
+  counts(): WriteCounts;
   /** Called for each attempt that ends. */
-  onEnd(listener: (attempt: Attempt) => void): void;
+  onEnd(listener: (attempt: WriteAttempt) => void): void;
   /** Stops sending. Writes in flight get until their timeout and then count as indeterminate. */
   stop(): Promise<void>;
   /** Reads all ids of this run from the member, which must be the verified primary. @throws StackError */

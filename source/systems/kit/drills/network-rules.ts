@@ -17,7 +17,7 @@ const rateQueue = '7a08';
  * chain, the iptables variants (tried until the kernel supports one), the rules (one per line), the hooks (INPUT and
  * OUTPUT by default).
  */
-const applying = `
+const scriptPrelude = `
 set -u
 restore() {
   chain=$1 variants=$2 rules=$3 hooks=\${4:-INPUT OUTPUT}
@@ -39,7 +39,7 @@ outer() { for link in /sys/class/net/*; do link=\${link##*/}; [ "$link" = lo ] |
 `;
 
 /** A peer's IP address and, if the engine reports it, the MAC address of its network interface. */
-export type Place = { readonly address: string; readonly mac: string | null };
+export type PeerAddress = { readonly address: string; readonly mac: string | null };
 
 /**
  * Drops all packets to and from these addresses, including established connections, and packets from these MAC
@@ -47,24 +47,24 @@ export type Place = { readonly address: string; readonly mac: string | null };
  * members of a new network on the same subnet see each other under the gateway's address, which is also the host's.
  * @throws StackError `internal` for an invalid address
  */
-export function cutScript(places: readonly Place[]): string {
-  const addresses = places.map(({ address }) => address);
-  const macs = [...new Set(places.flatMap(({ mac }) => mac ?? []))];
+export function cutScript(peers: readonly PeerAddress[]): string {
+  const addresses = peers.map(({ address }) => address);
+  const macs = [...new Set(peers.flatMap(({ mac }) => mac ?? []))];
   const wrong =
     addresses.find((address) => !isIPv4(address) && !isIPv6(address)) ?? macs.find((mac) => !macPattern.test(mac));
   if (wrong !== undefined) throw new StackError('internal', `${wrong} is no address`);
   const restore = (variants: string, some: readonly string[]) => {
-    const rules = dropping(some);
+    const rules = dropRules(some);
     return some.length === 0 ? 'true' : `restore ${cutChain} "$${variants}" '${inChain(cutChain, rules)}'`;
   };
   const [four, six] = [restore('ipv4', addresses.filter(isIPv4)), restore('ipv6', addresses.filter(isIPv6))];
-  const cards = inChain(
+  const macRules = inChain(
     macChain,
     macs.map((mac) => `-m mac --mac-source ${mac} -j DROP`),
   );
   // On a kernel without xt_mac, only the IP address rules apply.
-  const byCard = macs.length === 0 ? '' : `restore ${macChain} "$ipv4" '${cards}' INPUT >/dev/null; `;
-  return `${applying}${byCard}${four} && ${six} && applied`;
+  const macScript = macs.length === 0 ? '' : `restore ${macChain} "$ipv4" '${macRules}' INPUT >/dev/null; `;
+  return `${scriptPrelude}${macScript}${four} && ${six} && applied`;
 }
 const macPattern = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i;
 
@@ -72,36 +72,36 @@ const macPattern = /^([0-9a-f]{2}:){5}[0-9a-f]{2}$/i;
  * For a host's own namespace: drops all traffic with these addresses, including traffic forwarded to its containers,
  * except on the TCP ports that are needed to undo the fault.
  */
-export function hostCutScript(addresses: readonly string[], doors: readonly number[]): string {
-  const spared = [...new Set(doors)].flatMap((port) => [
+export function hostCutScript(addresses: readonly string[], exemptPorts: readonly number[]): string {
+  const exemptRules = [...new Set(exemptPorts)].flatMap((port) => [
     `-p tcp --dport ${port} -j RETURN`,
     `-p tcp --sport ${port} -j RETURN`,
   ]);
   const restore = (variants: string, some: readonly string[]) =>
     some.length === 0
       ? 'true'
-      : `restore ${hostChain} "$${variants}" '${inChain(hostChain, [...spared, ...dropping(some)])}' 'INPUT OUTPUT FORWARD'`;
-  return `${applying}${restore('ipv4', addresses.filter(isIPv4))} && ${restore('ipv6', addresses.filter(isIPv6))} && applied`;
+      : `restore ${hostChain} "$${variants}" '${inChain(hostChain, [...exemptRules, ...dropRules(some)])}' 'INPUT OUTPUT FORWARD'`;
+  return `${scriptPrelude}${restore('ipv4', addresses.filter(isIPv4))} && ${restore('ipv6', addresses.filter(isIPv6))} && applied`;
 }
 
-const dropping = (addresses: readonly string[]): readonly string[] =>
+const dropRules = (addresses: readonly string[]): readonly string[] =>
   addresses.flatMap((address) => [`-s ${address} -j DROP`, `-d ${address} -j DROP`]);
 
 /** Drops packets at random, independently in each direction. Loopback traffic is exempt. */
 export function lossScript(percent: number): string {
-  const probability = within(percent, 0, 100) / 100;
+  const probability = requireInRange(percent, 0, 100) / 100;
   const rules = inChain(lossChain, [
     '-i lo -j RETURN',
     '-o lo -j RETURN',
     `-m statistic --mode random --probability ${probability} -j DROP`,
   ]);
   // Ignore an IPv6 failure, because a kernel without IPv6 has no such packets to drop.
-  return `${applying}restore ${lossChain} "$ipv4" '${rules}' && { restore ${lossChain} "$ipv6" '${rules}' >/dev/null || true; } && applied`;
+  return `${scriptPrelude}restore ${lossChain} "$ipv4" '${rules}' && { restore ${lossChain} "$ipv6" '${rules}' >/dev/null || true; } && applied`;
 }
 
 /** Limits the member's outgoing traffic to this rate, queueing at most one second of data. */
 export function rateScript(kbit: number): string {
-  const rate = Math.ceil(within(kbit, 1, 10_000_000));
+  const rate = Math.ceil(requireInRange(kbit, 1, 10_000_000));
   // The burst is 1/50 s of data, and at least two full packets, or nothing would pass (tc-tbf(8), "burst").
   const burst = Math.max(Math.ceil((rate * 1000) / 8 / 50), 3200);
   return queueScript(`tbf rate ${rate}kbit burst ${burst} latency 1000ms`, rateQueue, delayQueue);
@@ -109,13 +109,13 @@ export function rateScript(kbit: number): string {
 
 /** Delays the member's outgoing traffic. Requires the kernel's sch_netem. */
 export function delayScript(ms: number, jitterMs: number): string {
-  const jitter = jitterMs > 0 ? ` ${within(jitterMs, 0, 60_000)}ms` : '';
-  return queueScript(`netem delay ${within(ms, 0, 60_000)}ms${jitter} limit 10000`, delayQueue, rateQueue);
+  const jitter = jitterMs > 0 ? ` ${requireInRange(jitterMs, 0, 60_000)}ms` : '';
+  return queueScript(`netem delay ${requireInRange(ms, 0, 60_000)}ms${jitter} limit 10000`, delayQueue, rateQueue);
 }
 
 /** Adds a qdisc to every interface except lo, as a child of our other qdisc if that one is already installed. */
 function queueScript(queue: string, handle: string, other: string): string {
-  return `${applying}
+  return `${scriptPrelude}
 for link in $(outer); do
   tc qdisc del dev $link root handle ${handle}: 2>/dev/null
   place=root
@@ -129,7 +129,7 @@ applied`;
  * Removes these chains from every variant of iptables, then lists the rules again. Prints `cleared` if there was something to remove.
  * Sets `failed` unless the listing proves that they are gone, or the kernel does not support that variant (iptables: nft.c, xshared.c).
  */
-const unchaining = (chains: readonly string[]): string => `${applying}
+const removeChainsScript = (chains: readonly string[]): string => `${scriptPrelude}
 failed= readable=
 fail() { echo "$*"; failed=1; }
 ours() { echo "$rules" | grep -qE -- '^-N (${chains.join('|')})$'; }
@@ -160,11 +160,11 @@ if [ -z "$readable$failed" ]; then
   rules=$(iptables-legacy -w 5 -S 2>&1) && ! ours || fail "iptables cannot list the rules: $rules"
 fi`;
 
-export const clearHostScript = `${unchaining([hostChain])}
+export const clearHostScript = `${removeChainsScript([hostChain])}
 [ -z "$failed" ]`;
 
 /** Removes all our chains and qdiscs from a member's namespace; exits 0 only if they are confirmed to be gone. */
-export const clearScript = `${unchaining([cutChain, lossChain, macChain])}
+export const clearScript = `${removeChainsScript([cutChain, lossChain, macChain])}
 has_queue() {
   queues=$(tc qdisc show dev $link 2>&1) || { fail "tc cannot list the queues of $link: $queues"; return 1; }
   echo "$queues" | grep -qE "^qdisc [^ ]+ (${delayQueue}|${rateQueue}): "
@@ -195,7 +195,7 @@ function inChain(chain: string, rules: readonly string[]): string {
   return rules.map((rule) => `-A ${chain} ${rule}\n`).join('');
 }
 
-function within(value: number, least: number, most: number): number {
-  if (value >= least && value <= most) return value;
-  throw new StackError('usage', `${value} is not between ${least} and ${most}`);
+function requireInRange(value: number, min: number, max: number): number {
+  if (value >= min && value <= max) return value;
+  throw new StackError('usage', `${value} is not between ${min} and ${max}`);
 }

@@ -1,24 +1,24 @@
 import { isNetworkFault } from './fault-kinds.ts';
-import { type Broken, goesOn, predictionOf, step } from './prediction-steps.ts';
+import { type FaultedMember, predictionOf, predictionStep, predictNoDowntime } from './prediction-steps.ts';
 import type { Fault, Prediction } from './types.ts';
 
 /** Delay in ms for four lost segments in a row: TCP retransmits after 0.2 s, then doubles (RFC 6298; Linux TCP_RTO_MIN). */
-const fourLost = 3000;
+const fourRetransmitsMs = 3000;
 /** A longer delay than this counts as downtime, in ms. */
-const late = 1000;
+const maxTolerableDelayMs = 1000;
 
 /** Predicts the effect of delay, loss and rate faults; null if there are none. `waits` names what a write waits for. */
-export function networkTrouble(broken: readonly Broken[], waits: string): Prediction | null {
+export function predictNetworkFaults(broken: readonly FaultedMember[], waits: string): Prediction | null {
   const faults = broken.map(({ fault }) => fault).filter(isNetworkFault);
   if (faults.length === 0) return null;
   if (faults.some(({ kind }) => kind === 'loss')) {
     const text = `${waits} that are lost are sent again after 0.2 s, then after twice as long each time; 3 s for four in a row`;
-    return predictionOf([step(0, fourLost, text)]);
+    return predictionOf([predictionStep(0, fourRetransmitsMs, text)]);
   }
-  const worst = Math.max(...faults.map(roundTrips));
+  const worst = Math.max(...faults.map(connectDelayMs));
   const why = `every member stays where it is; ${waits} come late`;
-  return worst <= late ? goesOn(why) : predictionOf([step(0, worst, why)]);
+  return worst <= maxTolerableDelayMs ? predictNoDowntime(why) : predictionOf([predictionStep(0, worst, why)]);
 }
 
 /** The added delay for a new connection, which takes a few round trips. */
-const roundTrips = (fault: Fault): number => (fault.kind === 'delay' ? 4 * (fault.ms + fault.jitterMs) : 0);
+const connectDelayMs = (fault: Fault): number => (fault.kind === 'delay' ? 4 * (fault.ms + fault.jitterMs) : 0);

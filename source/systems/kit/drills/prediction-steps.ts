@@ -1,21 +1,26 @@
-import type { System } from '../../../base/topology.ts';
-import type { Drill, Facts, Fault, Prediction, Seen } from './types.ts';
+import type { SystemName } from '../../../base/topology.ts';
+import type { Drill, DrillFacts, Fault, Prediction, StackState } from './types.ts';
 
 /** One step that must finish before writes resume. Steps are sequential, so their times (ms) add up. */
-export type Step = { readonly minMs: number; readonly maxMs: number; readonly text: string; readonly isHealing?: true };
+export type PredictionStep = {
+  readonly minMs: number;
+  readonly maxMs: number;
+  readonly text: string;
+  readonly isHealing?: true;
+};
 
-export const step = (minMs: number, maxMs: number, text: string): Step => ({ minMs, maxMs, text });
+export const predictionStep = (minMs: number, maxMs: number, text: string): PredictionStep => ({ minMs, maxMs, text });
 
 /** Allowance in ms for a client to find the new primary, and for a busy machine. */
-const clientMs = 1000;
+const clientAllowanceMs = 1000;
 
 /** Adds up the steps. The maximum includes a client allowance of one second, capped at half of the computed bound. */
-export function predictionOf(steps: readonly Step[]): Prediction {
-  const sum = (of: (one: Step) => number) => Math.round(steps.reduce((total, one) => total + of(one), 0));
+export function predictionOf(steps: readonly PredictionStep[]): Prediction {
+  const sum = (of: (one: PredictionStep) => number) => Math.round(steps.reduce((total, one) => total + of(one), 0));
   const boundMs = sum((one) => one.maxMs);
   return {
     minMs: sum((one) => one.minMs),
-    maxMs: Math.floor(Math.min(boundMs * 1.5, boundMs + clientMs)),
+    maxMs: Math.floor(Math.min(boundMs * 1.5, boundMs + clientAllowanceMs)),
     boundMs,
     why: steps
       .map((one) => one.text)
@@ -26,35 +31,35 @@ export function predictionOf(steps: readonly Step[]): Prediction {
 }
 
 /** A prediction of no downtime. */
-export const goesOn = (why: string): Prediction => ({ minMs: 0, maxMs: 0, boundMs: 0, why });
+export const predictNoDowntime = (why: string): Prediction => ({ minMs: 0, maxMs: 0, boundMs: 0, why });
 
 /** Formats a time or range in seconds with at most one decimal: `18–20 s`, `0.5 s`, `20 s`. */
-export function seconds(minMs: number, maxMs: number = minMs): string {
+export function formatSecondsRange(minMs: number, maxMs: number = minMs): string {
   const [from, to] = [minMs, maxMs].map((ms) => String(Math.round(ms / 100) / 10));
   return from === to ? `${from} s` : `${from}–${to} s`;
 }
 
 /** A fault and the member that it affects. */
-export type Broken = {
+export type FaultedMember = {
   readonly fault: Fault;
   readonly name: string;
-  readonly system: System;
+  readonly system: SystemName;
 };
 
-export type Question = {
-  readonly broken: readonly Broken[];
+export type PredictionInput = {
+  readonly broken: readonly FaultedMember[];
   readonly hold: Drill['hold'];
-  readonly seen: Seen;
-  readonly facts: Facts;
+  readonly seen: StackState;
+  readonly facts: DrillFacts;
 };
 
 /** The step that covers holding the fault and then undoing it. */
-export function mending({ hold, broken }: Question): Step {
-  const held = typeof hold === 'object' ? hold.ms : 0;
+export function healingStep({ hold, broken }: PredictionInput): PredictionStep {
+  const holdMs = typeof hold === 'object' ? hold.ms : 0;
   const slow = broken.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
-  const text = held === 0 ? 'until it is mended' : `it is left so for ${seconds(held)}`;
+  const text = holdMs === 0 ? 'until it is mended' : `it is left so for ${formatSecondsRange(holdMs)}`;
   const healing = slow
-    ? step(held, held + 5000, `${text} and started again within 5 s`)
-    : step(held, held + 1500, `${text} and mended within 1.5 s`);
+    ? predictionStep(holdMs, holdMs + 5000, `${text} and started again within 5 s`)
+    : predictionStep(holdMs, holdMs + 1500, `${text} and mended within 1.5 s`);
   return { ...healing, isHealing: true };
 }

@@ -1,15 +1,15 @@
-import type { Stranded } from '../../../stack/snapshot.ts';
-import type { Cure } from '../sessions.ts';
-import type { Counts } from './ledger-types.ts';
-import type { DrillPlan, Measured, Prediction } from './types.ts';
+import type { StrandedClient } from '../../../stack/snapshot.ts';
+import type { ClientRemedy } from '../sessions.ts';
+import type { WriteCounts } from './ledger-types.ts';
+import type { DrillPlan, MeasuredSystem, Prediction } from './types.ts';
 
 /** An event during a drill, from any source. `at` is monotonic ms. */
-export type Moment = { readonly at: number; readonly source: string; readonly text: string };
+export type DrillMoment = { readonly at: number; readonly source: string; readonly text: string };
 
 /** A failover event. The first `detected` and `elected` after injection define the phases; a `note` is informational. */
-export type Signal = Moment & {
+export type FailoverSignal = DrillMoment & {
   readonly kind: 'detected' | 'elected' | 'note';
-  readonly system: Measured;
+  readonly system: MeasuredSystem;
   readonly leader?: string;
 };
 
@@ -21,7 +21,7 @@ export type Phases = {
 };
 
 /** Write attempts per time slice, for the chart in the UI and the HTML page. `fromMs`: the first slice, from injection. */
-export type Lane = {
+export type WriteLane = {
   readonly sliceMs: number;
   readonly fromMs: number;
   readonly acked: readonly number[];
@@ -30,7 +30,7 @@ export type Lane = {
 };
 
 export type SystemResult = {
-  readonly system: Measured;
+  readonly system: MeasuredSystem;
   readonly targetMs: number;
   readonly predicted: Prediction;
   readonly phases: Phases;
@@ -63,7 +63,7 @@ export type SystemResult = {
   readonly asPredicted: boolean | null;
   /** The expectations that were not met; empty if the system passed. */
   readonly failures: readonly string[];
-  readonly lane: Lane;
+  readonly lane: WriteLane;
 };
 
 /** Upper limits for a system, from `expect` in a drill file. An absent field means no limit. */
@@ -75,7 +75,7 @@ export type Limits = {
 };
 export type AppLimits = Pick<Limits, 'outageMs'> & { readonly failedPercent?: number };
 /** `app` applies to each application. */
-export type LimitsBySystem = Readonly<Record<Measured, Limits>> & { readonly app?: AppLimits };
+export type LimitsBySystem = Readonly<Record<MeasuredSystem, Limits>> & { readonly app?: AppLimits };
 
 /** The result for an application that was health-checked throughout the drill. Times are ms. */
 export type AppResult = {
@@ -130,9 +130,9 @@ export type DrillReport = {
   /** Absent if no application was checked. */
   readonly apps?: readonly AppResult[];
   /** Absent if no client was stranded. */
-  readonly stranded?: readonly Stranded[];
+  readonly stranded?: readonly StrandedClient[];
   /** Known remedies for stranded clients and slow-to-recover applications; absent if there is nothing to fix. */
-  readonly cures?: readonly Cure[];
+  readonly cures?: readonly ClientRemedy[];
   /** Absent: the drill ended before it wrote anything. */
   readonly hostLoad?: HostLoad;
   readonly timeline: readonly { readonly atMs: number; readonly source: string; readonly text: string }[];
@@ -140,21 +140,21 @@ export type DrillReport = {
   readonly why: string;
 };
 
-export type Stage = 'preparing' | 'writing' | 'breaking' | 'recovering' | 'healing' | 'reading' | 'done';
+export type DrillStage = 'preparing' | 'writing' | 'breaking' | 'recovering' | 'healing' | 'reading' | 'done';
 
 /** The state of a running drill, for the UI and progress output. It is updated at most four times per second. */
 export type DrillProgress = {
   readonly plan: DrillPlan;
-  readonly stage: Stage;
+  readonly stage: DrillStage;
   /** One line describing what the drill is waiting for. */
   readonly waitsFor: string;
   /** Epoch ms. */
   readonly startedAt: number;
   readonly injectedAt: number | null;
-  readonly phases: Readonly<Record<Measured, Phases>>;
-  readonly counts: Readonly<Record<Measured, Counts>>;
+  readonly phases: Readonly<Record<MeasuredSystem, Phases>>;
+  readonly counts: Readonly<Record<MeasuredSystem, WriteCounts>>;
   /** In slices of 250 ms. */
-  readonly lanes: Readonly<Record<Measured, Lane>>;
+  readonly lanes: Readonly<Record<MeasuredSystem, WriteLane>>;
   /** Times are ms from injection, and negative before it. */
   readonly timeline: DrillReport['timeline'];
   readonly report: DrillReport | null;

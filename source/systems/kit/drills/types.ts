@@ -1,15 +1,15 @@
 import type { App } from '../../../base/app.ts';
-import type { System } from '../../../base/topology.ts';
+import type { SystemName } from '../../../base/topology.ts';
 import type { Access, Engine, NetworkSettings } from '../../../engine/types.ts';
-import type { ActionUndo, ContainerUndo, Seen } from '../types.ts';
+import type { ActionUndo, ContainerUndo, StackState } from '../types.ts';
 import type { DrillProgress, LimitsBySystem } from './report-types.ts';
 
-export type { Seen } from '../types.ts';
+export type { StackState } from '../types.ts';
 export type * from './ledger-types.ts';
 export type * from './report-types.ts';
 
 /** The name of a system whose writes are measured, because it accepts or forwards them. */
-export type Measured = string;
+export type MeasuredSystem = string;
 
 /** A fault that can be injected into a member. Rates are in kbit/s, times in ms, loss in percent. */
 export type Fault =
@@ -19,7 +19,7 @@ export type Fault =
   /** Firewall rules in the member's namespace cut it off from these systems (`all`: the stack). The host can still reach it. */
   | {
       readonly kind: 'partition';
-      readonly from: 'all' | readonly System[];
+      readonly from: 'all' | readonly SystemName[];
       /** If set, the rules are installed on this host instead, which cuts the whole host off from the other hosts. */
       readonly host?: string;
     }
@@ -32,10 +32,10 @@ export type Fault =
   | { readonly kind: `${string}-${string}` };
 
 /** Selects targets by their current role, such as `patroni.leader`, or by member name. */
-export type Selector = `${string}.${string}` | { readonly member: string };
+export type TargetSelector = `${string}.${string}` | { readonly member: string };
 
 /** `afterMs` is the delay after the first fault; if omitted, the fault is injected immediately. */
-export type Break = { readonly fault: Fault; readonly target: Selector; readonly afterMs?: number };
+export type FaultInjection = { readonly fault: Fault; readonly target: TargetSelector; readonly afterMs?: number };
 
 /**
  * What a drill expects of a system. `change`: which member is the leader afterwards. `loss`: `none` if the system
@@ -55,8 +55,8 @@ export type Drill = {
   readonly label: string;
   /** One sentence describing the fault and its target. */
   readonly does: string;
-  readonly breaks: readonly Break[];
-  readonly expects: Readonly<Record<Measured, Expectation>>;
+  readonly breaks: readonly FaultInjection[];
+  readonly expects: Readonly<Record<MeasuredSystem, Expectation>>;
   /** When the fault is undone: `recovered` (writable again, or target time passed), after `ms`, or `none` (no undo). */
   readonly hold: 'recovered' | 'none' | { readonly ms: number };
   /** The drill deliberately exceeds the cluster's fault tolerance. */
@@ -65,9 +65,9 @@ export type Drill = {
   readonly limits?: LimitsBySystem;
 };
 
-export type Target = {
+export type DrillTarget = {
   readonly name: string;
-  readonly system: System;
+  readonly system: SystemName;
   /** Name and id of the container. */
   readonly container: string;
   readonly containerId: string;
@@ -88,10 +88,14 @@ export type Prediction = {
 /** A drill resolved against the current stack: its targets, predictions and unmet preconditions. */
 export type DrillPlan = {
   readonly drill: Drill;
-  readonly breaks: readonly { readonly fault: Fault; readonly targets: readonly Target[]; readonly afterMs?: number }[];
-  readonly predictions: Readonly<Record<Measured, Prediction>>;
+  readonly breaks: readonly {
+    readonly fault: Fault;
+    readonly targets: readonly DrillTarget[];
+    readonly afterMs?: number;
+  }[];
+  readonly predictions: Readonly<Record<MeasuredSystem, Prediction>>;
   /** For each system, how many more members can be lost at the same time. */
-  readonly tolerance: Readonly<Partial<Record<System, number>>>;
+  readonly tolerance: Readonly<Partial<Record<SystemName, number>>>;
   /** Messages about unmet preconditions; empty if the drill can run. */
   readonly missing: readonly string[];
   /** The text typed to confirm: the target's name, the drill id for several targets, or the host for a remote engine. */
@@ -99,7 +103,7 @@ export type DrillPlan = {
 };
 
 /** Inputs for planning that are not in the snapshot. */
-export type Facts = {
+export type DrillFacts = {
   /** Whether the kernel supports netem; null if not checked yet. */
   readonly netem: boolean | null;
   /** The host of a remote engine; null if the engine is local. */
@@ -133,7 +137,7 @@ export type Undo =
   | {
       readonly op: 'clean-ledger';
       readonly name: string;
-      readonly system: Measured;
+      readonly system: MeasuredSystem;
       readonly run: string;
       /** As in `Ledger`. */
       readonly database?: string;
@@ -166,22 +170,22 @@ export type JournalEntry = {
 };
 
 /** A monitor of the stack that polls faster than the UI's monitor. */
-export type Watch = {
+export type DrillMonitor = {
   /** Null until the first poll completes. */
-  latest(): Seen | null;
+  latest(): StackState | null;
   /** Resolves with the first state that satisfies the predicate, or with null on timeout. Rejects when aborted. */
-  until(fulfilled: (seen: Seen) => boolean, deadlineMs: number, signal?: AbortSignal): Promise<Seen | null>;
+  until(fulfilled: (seen: StackState) => boolean, deadlineMs: number, signal?: AbortSignal): Promise<StackState | null>;
   /** Polls all members now. */
   refresh(): Promise<void>;
   stop(): Promise<void>;
 };
 
-export type Ground = {
+export type DrillContext = {
   readonly engine: Engine;
   /** Discovers the members and their connection details afresh on every call. */
   readonly survey: () => Promise<readonly Access[]>;
   /** The monitor is stopped when the drill that opened it ends. */
-  readonly openWatch: () => Promise<Watch>;
+  readonly openWatch: () => Promise<DrillMonitor>;
   /** The applications that the project defines, if any. */
   readonly apps: () => Promise<readonly App[]>;
   readonly project: string;
@@ -192,7 +196,7 @@ export type Ground = {
 /** The drill interface used by the UI and the CLI. Only one drill runs at a time. */
 export type Drills = {
   /** Plans every drill for this state; cheap. Null until `refresh` has inspected the engine and the journal. */
-  plans(seen: Seen): readonly DrillPlan[] | null;
+  plans(seen: StackState): readonly DrillPlan[] | null;
   refresh(): Promise<void>;
   readonly progress: {
     get(): DrillProgress | null;

@@ -1,6 +1,6 @@
 import { StackError } from '../../../base/errors.ts';
-import { dumpPieces, invalidDump, maxLineBytes } from './dump-lines.ts';
-import { connectTarget, databaseStatement, namesIn } from './dump-statements.ts';
+import { createDumpSplitter, invalidDump, maxLineBytes } from './dump-lines.ts';
+import { connectTarget, namesInStatement, parseDatabaseStatement } from './dump-statements.ts';
 import { isTemporaryName } from './restore-names.ts';
 
 export type DumpDatabase = {
@@ -12,7 +12,7 @@ export type DumpDatabase = {
 };
 
 /** A summary of a pg_dumpall dump. SQL text is decoded as latin1, as in `DumpPiece`. */
-export type DumpFacts = {
+export type DumpSummary = {
   /** Why the dump cannot be restored, worded to follow the file name in a sentence; null if it can be restored. */
   readonly problem: string | null;
   /** Whether the dump ends with pg_dumpall's footer, which shows that it is not truncated. */
@@ -38,12 +38,12 @@ const footerBytes = 400;
 const maxEmptyLines = 1_000;
 
 const notADump = 'is not a dump of pg_dumpall';
-const rewritten = (how: string): string =>
+const reencodedMessage = (how: string): string =>
   `was saved ${how}, which changes the data: have pg_dumpall write it itself (--file)`;
 
 /** Summarises a dump as it is streamed, in bounded memory. After the first problem it only checks for the footer. */
-export function readDump() {
-  const pieces = dumpPieces();
+export function createDumpScanner() {
+  const pieces = createDumpSplitter();
   const databases = new Map<string, { name: string; create: string | null; opening: string[] }>();
   const globals: string[] = [];
   let [bytes, rows, globalBytes, emptyLines] = [0, 0, 0, 0];
@@ -55,9 +55,9 @@ export function readDump() {
   function readHeader(chunk: Buffer): void {
     head += chunk.toString('latin1', 0, headerBytes);
     // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
-    if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDump(rewritten('in UTF-16'));
+    if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDump(reencodedMessage('in UTF-16'));
     const match = header.exec(head);
-    if (match?.[1] === '\r') throw invalidDump(rewritten('with the line ends of Windows'));
+    if (match?.[1] === '\r') throw invalidDump(reencodedMessage('with the line ends of Windows'));
     hasHeader = match !== null;
     if (!hasHeader && head.length >= headerBytes) throw invalidDump(notADump);
   }
@@ -71,7 +71,7 @@ export function readDump() {
     }
     version ??= /^-- Dumped from database version (\S+)/.exec(text)?.[1] ?? null;
     hasPgCron ||= text.startsWith('CREATE EXTENSION IF NOT EXISTS pg_cron ');
-    const statement = databaseStatement(text);
+    const statement = parseDatabaseStatement(text);
     const name = statement?.database ?? connectTarget(text);
     if (name !== null) {
       const database = databases.get(name) ?? { name, create: null, opening: [] };
@@ -97,7 +97,9 @@ export function readDump() {
   function finalProblem(complete: boolean): string | null {
     if (!hasHeader) return notADump;
     if (!complete || !pieces.isBalanced()) return 'is cut short: its last line is missing';
-    const missing = [...databases.values()].find(({ name, create }) => create === null && !standing.includes(name));
+    const missing = [...databases.values()].find(
+      ({ name, create }) => create === null && !builtInDatabases.includes(name),
+    );
     return missing === undefined ? null : `uses the database ${JSON.stringify(missing.name)} but does not create it`;
   }
 
@@ -114,14 +116,14 @@ export function readDump() {
       }
       return problem === null;
     },
-    facts(): DumpFacts {
+    facts(): DumpSummary {
       const complete = hasHeader && footer.test(tail.toString('latin1'));
       return {
         problem: problem ?? finalProblem(complete),
         complete,
         // A backup taken during a restore also contains the temporary objects of that restore.
         databases: [...databases.values()].filter(({ name }) => !isTemporaryName(name)),
-        roles: globals.flatMap((text) => namesIn('createRole', text)).filter((name) => !isTemporaryName(name)),
+        roles: globals.flatMap((text) => namesInStatement('createRole', text)).filter((name) => !isTemporaryName(name)),
         globals,
         version,
         hasPgCron,
@@ -133,4 +135,4 @@ export function readDump() {
 }
 
 /** These databases exist on every server. */
-const standing: readonly string[] = ['postgres', 'template1'];
+const builtInDatabases: readonly string[] = ['postgres', 'template1'];

@@ -13,13 +13,13 @@ export const maxLineBytes = 16 * 1024 * 1024;
 const maxQuotedNewlines = 200_000;
 
 const newline = 10;
-const rowsEnd = Buffer.from('\n\\.\n');
+const copyTerminator = Buffer.from('\n\\.\n');
 
 /** Creates the error for an invalid dump. Its message is worded to follow the file name in a sentence. */
-export const invalidDump = (why: string): StackError => new StackError('garbage', why);
+export const invalidDump = (reason: string): StackError => new StackError('garbage', reason);
 
 /** Splits the output of pg_dumpall, chunk by chunk. @throws StackError `garbage` for content that pg_dumpall never writes */
-export function dumpPieces() {
+export function createDumpSplitter() {
   let pending: Buffer = Buffer.alloc(0);
   let inRows = false;
   /** Whether `pending` starts in the middle of a row. */
@@ -31,10 +31,10 @@ export function dumpPieces() {
 
   /** Consumes the pending row data, except for trailing bytes that could be the start of the COPY terminator. */
   function takeRows(): Buffer {
-    const atOnce = !midRow && pending.subarray(0, 3).equals(rowsEnd.subarray(1));
-    const end = atOnce ? 0 : pending.indexOf(rowsEnd) + 1;
-    inRows = !atOnce && end === 0;
-    const length = inRows ? Math.max(0, pending.length - rowsEnd.length) : end + rowsEnd.length - 1;
+    const startsWithTerminator = !midRow && pending.subarray(0, 3).equals(copyTerminator.subarray(1));
+    const end = startsWithTerminator ? 0 : pending.indexOf(copyTerminator) + 1;
+    inRows = !startsWithTerminator && end === 0;
+    const length = inRows ? Math.max(0, pending.length - copyTerminator.length) : end + copyTerminator.length - 1;
     const bytes = pending.subarray(0, length);
     pending = pending.subarray(bytes.length);
     if (bytes.length > 0) midRow = inRows && bytes.at(-1) !== newline;

@@ -5,8 +5,8 @@ import { invalidDump } from './dump-lines.ts';
 const identifier = String.raw`"(?:[^"]|""){1,200}"|[^\s";]{1,200}`;
 
 /** Decodes an identifier from a dump as UTF-8 and removes its quotes. */
-function nameOf(word: string): string {
-  const text = Buffer.from(word, 'latin1').toString('utf8');
+function unquoteIdentifier(rawName: string): string {
+  const text = Buffer.from(rawName, 'latin1').toString('utf8');
   return text.startsWith('"') ? text.slice(1, -1).replaceAll('""', '"') : text;
 }
 
@@ -17,14 +17,14 @@ export const quoteText = (text: string): string => `E'${text.replace(/['\\]/g, '
 export function connectTarget(text: string): string | null {
   if (!text.startsWith('\\') || /^\\(restrict|unrestrict|encoding) \w+$/.test(text)) return null;
   const plain = new RegExp(String.raw`^\\connect (${identifier})$`).exec(text)?.[1];
-  if (plain !== undefined) return nameOf(plain);
+  if (plain !== undefined) return unquoteIdentifier(plain);
   // The form for names with special characters (string_utils.c, appendPsqlMetaConnect).
   const quoted = /^\\connect -reuse-previous=on "dbname='(.{1,400})'"$/.exec(text)?.[1];
   if (quoted === undefined) throw invalidDump('has a psql command that pg_dumpall does not write');
-  return nameOf(`"${quoted}"`).replace(/\\(.)/g, '$1');
+  return unquoteIdentifier(`"${quoted}"`).replace(/\\(.)/g, '$1');
 }
 
-const aboutDatabase = new RegExp(
+const databaseStatementPattern = new RegExp(
   `^((?:CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR (?:${identifier}) ON|ALTER ROLE (?:${identifier}) IN|(?:GRANT|REVOKE) [A-Z, ]{1,100} ON) DATABASE )(${identifier})(?= )`,
 );
 
@@ -38,13 +38,13 @@ export type DatabaseStatement = {
 };
 
 /** Parses a statement that names a database. Returns null for any other line. */
-export function databaseStatement(text: string): DatabaseStatement | null {
-  const [whole, before, word] = aboutDatabase.exec(text) ?? [];
-  if (whole === undefined || before === undefined || word === undefined) return null;
+export function parseDatabaseStatement(text: string): DatabaseStatement | null {
+  const [whole, before, rawName] = databaseStatementPattern.exec(text) ?? [];
+  if (whole === undefined || before === undefined || rawName === undefined) return null;
   const after = text.slice(whole.length);
   const opens = before === 'ALTER DATABASE ' && /^ (CONNECTION LIMIT|IS_TEMPLATE) = \S+;$/.test(after);
   const kind = before === 'CREATE DATABASE ' ? 'creates' : opens ? 'opens' : 'other';
-  return { database: nameOf(word), kind, before, after };
+  return { database: unquoteIdentifier(rawName), kind, before, after };
 }
 
 const globalPatterns = {
@@ -55,5 +55,5 @@ const globalPatterns = {
 };
 
 /** Returns the names in a statement of the given kind, or an empty array for any other line. */
-export const namesIn = (kind: keyof typeof globalPatterns, text: string): readonly string[] =>
-  globalPatterns[kind].exec(text)?.slice(1).map(nameOf) ?? [];
+export const namesInStatement = (kind: keyof typeof globalPatterns, text: string): readonly string[] =>
+  globalPatterns[kind].exec(text)?.slice(1).map(unquoteIdentifier) ?? [];

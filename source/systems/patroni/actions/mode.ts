@@ -1,23 +1,23 @@
 import { previewOf } from '../../kit/preview.ts';
-import type { Action, Running, Seen } from '../../kit/types.ts';
-import { changePatroni, patroniLiteral, patroniWays } from './rest.ts';
+import type { Action, ActionRunContext, StackState } from '../../kit/types.ts';
+import { changePatroni, formatPatroniRequest, patroniConnections } from './rest.ts';
 
-const sendDeadlineMs = 10_000;
+const requestTimeoutMs = 10_000;
 /** Each member reads the setting once per loop_wait, and paws-top fetches its cluster view only on every third poll. */
-const toldDeadlineMs = 60_000;
+const confirmTimeoutMs = 60_000;
 
 const base = { scope: 'cluster', system: 'patroni', many: false, ask: null } as const;
 const path = '/config';
 
 /** Sends PATCH /config and waits until every responsive member reports the new mode (patroni docs/pause.rst). */
-async function setPaused({ means, seen, say, signal }: Running, paused: boolean): Promise<void> {
+async function setPaused({ means, seen, say, signal }: ActionRunContext, paused: boolean): Promise<void> {
   const body = bodyFor(paused);
-  const [way] = patroniWays(await means.access(), seen.report.patroni?.leader ?? null);
+  const [access] = patroniConnections(await means.access(), seen.report.patroni?.leader ?? null);
   const since = Date.now();
-  await changePatroni(way, { method: 'PATCH', path, body }, sendDeadlineMs);
-  say(`${way.member.name} took it`);
-  await means.until((now) => everyoneSays(paused, now, since), {
-    deadlineMs: toldDeadlineMs,
+  await changePatroni(access, { method: 'PATCH', path, body }, requestTimeoutMs);
+  say(`${access.member.name} took it`);
+  await means.until((now) => allMembersReportMode(paused, now, since), {
+    deadlineMs: confirmTimeoutMs,
     what: `every member ${paused ? 'is in maintenance mode' : 'has left maintenance mode'}`,
     signal,
   });
@@ -25,10 +25,10 @@ async function setPaused({ means, seen, say, signal }: Running, paused: boolean)
 
 const bodyFor = (paused: boolean) => ({ pause: paused ? true : null });
 
-function everyoneSays(paused: boolean, { snapshot, report }: Seen, since: number): boolean {
-  const heard = (snapshot.patroni ?? []).filter(({ reading }) => reading.status === 'ok');
-  const all = heard.every(({ reading }) => (reading.at ?? 0) >= since && reading.value?.paused === paused);
-  return heard.length > 0 && all && report.patroni?.paused === paused;
+function allMembersReportMode(paused: boolean, { snapshot, report }: StackState, since: number): boolean {
+  const responsive = (snapshot.patroni ?? []).filter(({ reading }) => reading.status === 'ok');
+  const all = responsive.every(({ reading }) => (reading.at ?? 0) >= since && reading.value?.paused === paused);
+  return responsive.length > 0 && all && report.patroni?.paused === paused;
 }
 
 export const patroniModeActions: readonly Action[] = [
@@ -44,7 +44,7 @@ export const patroniModeActions: readonly Action[] = [
         effects: [
           'Writes go on. Until maintenance mode is left a dead leader is not replaced, and a stopped Postgres is not started.',
         ],
-        literal: [patroniLiteral('PATCH', path, bodyFor(true))],
+        literal: [formatPatroniRequest('PATCH', path, bodyFor(true))],
         choices: [{ id: 'go', label: 'maintenance mode on' }],
       }),
     async run(running) {
@@ -66,7 +66,7 @@ export const patroniModeActions: readonly Action[] = [
             ? 'Patroni elects a leader at once, and starts what does not run.'
             : 'Patroni fails over again, and starts what does not run.',
         ],
-        literal: [patroniLiteral('PATCH', path, bodyFor(false))],
+        literal: [formatPatroniRequest('PATCH', path, bodyFor(false))],
         choices: [{ id: 'go', label: 'maintenance mode off' }],
       }),
     async run(running) {

@@ -1,9 +1,9 @@
 import type { Access } from '../../../engine/types.ts';
 import { listOf, textOf } from '../../kit/fields.ts';
-import { askPostgresOnce } from '../ask/ask-once.ts';
+import { queryPostgresOnce } from '../ask/ask-once.ts';
 
 /** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
-export type Parameter = {
+export type PostgresParameter = {
   readonly name: string;
   /** The current value with its unit, as SHOW prints it. */
   readonly shown: string;
@@ -21,8 +21,8 @@ select name, current_setting(name) as shown, context, vartype, enumvals, min_val
 from pg_settings where lower(name) = lower($1)`;
 
 /** Returns null if the server has no parameter with that name. @throws StackError */
-export async function readParameter(access: Access, name: string): Promise<Parameter | null> {
-  const [row] = await askPostgresOnce(access, query, [name]);
+export async function readParameter(access: Access, name: string): Promise<PostgresParameter | null> {
+  const [row] = await queryPostgresOnce(access, query, [name]);
   if (row === undefined) return null;
   const number = (value: unknown) => (value === null || value === undefined ? null : Number(value));
   return {
@@ -37,7 +37,7 @@ export async function readParameter(access: Access, name: string): Promise<Param
 }
 
 /** Patroni replaces a value below these minimums with its default (postgresql/config.py, CMDLINE_OPTIONS). */
-const leastOfPatroni: Readonly<Record<string, readonly [least: number, usual: number]>> = {
+const patroniMinimums: Readonly<Record<string, readonly [least: number, usual: number]>> = {
   max_connections: [25, 100],
   max_wal_senders: [3, 10],
   max_replication_slots: [4, 10],
@@ -46,7 +46,10 @@ const leastOfPatroni: Readonly<Record<string, readonly [least: number, usual: nu
 };
 
 /** Returns why PostgreSQL would reject the value, or null if these checks find no problem. */
-export function unfit({ name, type, context, allowed, min, max }: Parameter, value: unknown): string | null {
+export function validateParameterValue(
+  { name, type, context, allowed, min, max }: PostgresParameter,
+  value: unknown,
+): string | null {
   if (context === 'internal') return `${name} is told by PostgreSQL and can't be set`;
   const text = String(value);
   if (type === 'enum' && !allowed.includes(text.toLowerCase())) {
@@ -57,13 +60,13 @@ export function unfit({ name, type, context, allowed, min, max }: Parameter, val
   if (type === 'integer' || type === 'real') {
     if (!/^-?[\d.]+\s*[A-Za-z]*$/.test(text)) return `${name} is a number, and "${text}" is none`;
     // A value with a unit becomes NaN here and is left for PostgreSQL to validate.
-    const plain = Number(text);
-    if (!Number.isNaN(plain) && ((min !== null && plain < min) || (max !== null && plain > max))) {
+    const numeric = Number(text);
+    if (!Number.isNaN(numeric) && ((min !== null && numeric < min) || (max !== null && numeric > max))) {
       return `${name} is between ${min} and ${max}`;
     }
-    const [least, usual] = leastOfPatroni[name] ?? [];
-    if (least !== undefined && plain < least)
-      return `Patroni takes no ${name} under ${least}, and would set ${usual} instead`;
+    const [minimum, defaultValue] = patroniMinimums[name] ?? [];
+    if (minimum !== undefined && numeric < minimum)
+      return `Patroni takes no ${name} under ${minimum}, and would set ${defaultValue} instead`;
   }
   return null;
 }

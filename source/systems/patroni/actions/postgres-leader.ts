@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
-import { plain } from '../../../base/format.ts';
+import { sanitizeLine } from '../../../base/format.ts';
 import type { Access, ContainerDetails } from '../../../engine/types.ts';
-import type { ActionMeans } from '../../kit/types.ts';
+import type { ActionDependencies } from '../../kit/types.ts';
 import { postgresEnv } from '../console.ts';
 
 /** How to reach the leader's Postgres with the client programs inside its container. Contains secrets. */
@@ -15,18 +15,18 @@ export type PostgresLeader = {
   readonly roles: readonly string[];
 };
 
-const leaderDeadlineMs = 10_000;
+const leaderTimeoutMs = 10_000;
 /** Only this many characters from the end of stderr are kept. */
-const keptStderr = 8_192;
+const maxStderrLength = 8_192;
 
 /** @throws StackError `precondition` if there is no Patroni, no leader, or no container for the leader */
-export async function postgresLeader(means: ActionMeans): Promise<PostgresLeader> {
+export async function findPostgresLeader(means: ActionDependencies): Promise<PostgresLeader> {
   let patroni = means.seen()?.report.patroni ?? null;
   if (patroni?.leader === null) {
     // This may be the first poll, or an election may be in progress.
-    const patience = { deadlineMs: leaderDeadlineMs, what: 'a Patroni member leads' };
-    const seen = await means.until(({ report }) => report.patroni?.leader != null, patience).catch(() => null);
-    patroni = seen?.report.patroni ?? patroni;
+    const waitOptions = { deadlineMs: leaderTimeoutMs, what: 'a Patroni member leads' };
+    const state = await means.until(({ report }) => report.patroni?.leader != null, waitOptions).catch(() => null);
+    patroni = state?.report.patroni ?? patroni;
   }
   if (patroni === null) {
     throw new StackError(
@@ -49,19 +49,19 @@ export function postgresMembers(
   access: readonly Access[],
   containers: readonly ContainerDetails[],
 ): readonly PostgresLeader[] {
-  return access.flatMap((way) => {
-    const details = containers.find(({ container }) => container.name === way.member.container);
-    if (way.member.system !== 'patroni' || details === undefined) return [];
+  return access.flatMap((memberAccess) => {
+    const details = containers.find(({ container }) => container.name === memberAccess.member.container);
+    if (memberAccess.member.system !== 'patroni' || details === undefined) return [];
     const { PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME } = details.env;
-    const env = postgresEnv(way, details);
+    const env = postgresEnv(memberAccess, details);
     const roles = [env.PGUSER, PATRONI_SUPERUSER_USERNAME, PATRONI_REPLICATION_USERNAME, PATRONI_REWIND_USERNAME];
-    const member = way.member.name;
+    const member = memberAccess.member.name;
     return [{ member, containerId: details.container.id, env, roles: roles.filter((role) => role !== undefined) }];
   });
 }
 
 /** Adds to PATH the directories in which common images install the Postgres programs. */
-const findPrograms = `for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /opt/bitnami/postgresql/bin; do
+const extendPathScript = `for folder in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /opt/bitnami/postgresql/bin; do
   [ -d "$folder" ] && PATH="$PATH:$folder"
 done`;
 
@@ -75,19 +75,19 @@ export type LeaderProcess = {
 };
 
 /** Runs a shell script with the arguments `argv` in the leader's container. Secrets stay out of the command line. */
-export async function besideLeader(
-  { engine }: Pick<ActionMeans, 'engine'>,
+export async function execOnLeader(
+  { engine }: Pick<ActionDependencies, 'engine'>,
   { containerId, env }: PostgresLeader,
   script: string,
   argv: readonly string[],
-  more: Readonly<Record<string, string>> = {},
+  extraEnv: Readonly<Record<string, string>> = {},
 ): Promise<LeaderProcess> {
   let stderr = '';
   let exitCode: number | null = null;
-  const stdio = await engine.exec(containerId, ['sh', '-c', `${findPrograms}\n${script}`, 'paws-top', ...argv], {
-    env: { ...env, ...more },
+  const stdio = await engine.exec(containerId, ['sh', '-c', `${extendPathScript}\n${script}`, 'paws-top', ...argv], {
+    env: { ...env, ...extraEnv },
     onStderr: (chunk) => {
-      stderr = `${stderr}${chunk.toString()}`.slice(-keptStderr);
+      stderr = `${stderr}${chunk.toString()}`.slice(-maxStderrLength);
     },
     onExit: (code) => {
       exitCode = code;
@@ -97,8 +97,8 @@ export async function besideLeader(
 }
 
 /** Returns the last error line of stderr (or else its last line), with terminal control characters removed. */
-export function lastLine(said: string): string {
-  const lines = said.split('\n').filter((line) => line.trim() !== '');
+export function lastErrorLine(stderr: string): string {
+  const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   const errors = lines.filter((line) => /\b(ERROR|FATAL|PANIC|error):/.test(line));
-  return plain(errors.at(-1) ?? lines.at(-1) ?? 'it ended without a word').trim();
+  return sanitizeLine(errors.at(-1) ?? lines.at(-1) ?? 'it ended without a word').trim();
 }

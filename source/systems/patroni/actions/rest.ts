@@ -3,9 +3,9 @@ import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf } from '../../kit/fields.ts';
-import { basicAuthorization, type JsonClient, openJsonClient, type TextAnswer } from '../../kit/http.ts';
+import { basicAuthorization, type HttpTextResponse, type JsonClient, openJsonClient } from '../../kit/http.ts';
 
-const lookDeadlineMs = 2_000;
+const readTimeoutMs = 2_000;
 
 /** Opens an authenticated client for a member's REST API, passes it to `use`, and closes it afterwards. */
 export async function withPatroni<T>(access: Access, use: (client: JsonClient) => Promise<T>): Promise<T> {
@@ -22,23 +22,30 @@ export async function withPatroni<T>(access: Access, use: (client: JsonClient) =
 }
 
 /** Returns the connections to the Patroni members, with `first` at the front. @throws StackError `unreachable` if none */
-export function patroniWays(access: readonly Access[], first: string | null = null): readonly [Access, ...Access[]] {
-  const ways = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
-  const [best, ...others] = ways.toSorted((a, b) => Number(b.member.name === first) - Number(a.member.name === first));
+export function patroniConnections(
+  access: readonly Access[],
+  first: string | null = null,
+): readonly [Access, ...Access[]] {
+  const connections = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
+  const [best, ...others] = connections.toSorted(
+    (a, b) => Number(b.member.name === first) - Number(a.member.name === first),
+  );
   if (best === undefined) throw new StackError('unreachable', 'no Patroni member can be reached from here');
   return [best, ...others];
 }
 
 /** Returns the connection to the named member. @throws StackError `unreachable` */
-export function patroniWay(access: readonly Access[], name: string): Access {
-  const [way] = patroniWays(access, name);
-  if (way.member.name !== name) throw failure('unreachable', name, undefined, 'no published port, no address');
-  return way;
+export function patroniConnectionTo(access: readonly Access[], name: string): Access {
+  const [connection] = patroniConnections(access, name);
+  if (connection.member.name !== name) throw failure('unreachable', name, undefined, 'no published port, no address');
+  return connection;
 }
 
 /** Fetches a JSON document from a member, ignoring the HTTP status. @throws StackError */
 export async function readPatroni(access: Access, path: string): Promise<Fields> {
-  return asked(access, lookDeadlineMs, async (client, signal) => fieldsOf((await client.get(path, signal)).body));
+  return requestWithTimeout(access, readTimeoutMs, async (client, signal) =>
+    fieldsOf((await client.get(path, signal)).body),
+  );
 }
 
 /**
@@ -48,30 +55,30 @@ export async function readPatroni(access: Access, path: string): Promise<Fields>
 export async function changePatroni(
   access: Access,
   request: { readonly method: 'POST' | 'PATCH'; readonly path: string; readonly body: object },
-  deadlineMs: number,
+  timeoutMs: number,
 ): Promise<string> {
   const { method, path, body } = request;
-  const { status, text } = await asked<TextAnswer>(access, deadlineMs, (client, signal) =>
+  const { status, text } = await requestWithTimeout<HttpTextResponse>(access, timeoutMs, (client, signal) =>
     method === 'PATCH' ? client.patchForText(path, body, signal) : client.postForText(path, body, signal),
   );
   if (status >= 200 && status < 300) return text.trim();
-  const words = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
-  throw failure('rejected', subjectOf(access.member.name, access.endpoint), undefined, `HTTP ${status}${words}`);
+  const detail = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
+  throw failure('rejected', subjectOf(access.member.name, access.endpoint), undefined, `HTTP ${status}${detail}`);
 }
 
 /** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */
-export const patroniLiteral = (method: 'POST' | 'PATCH', path: string, body: object): string =>
+export const formatPatroniRequest = (method: 'POST' | 'PATCH', path: string, body: object): string =>
   `${method} ${path} ${JSON.stringify(body)}`;
 
-async function asked<T>(
+async function requestWithTimeout<T>(
   access: Access,
-  deadlineMs: number,
-  ask: (client: JsonClient, signal: AbortSignal) => Promise<T>,
+  timeoutMs: number,
+  send: (client: JsonClient, signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  const expired = AbortSignal.timeout(deadlineMs);
+  const expired = AbortSignal.timeout(timeoutMs);
   try {
-    return await withPatroni(access, (client) => ask(client, expired));
+    return await withPatroni(access, (client) => send(client, expired));
   } catch (error) {
     if (expired.aborted) throw failure('timeout', subject, error);
     throw socketFailure(subject, error);

@@ -2,8 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { list } from '../../../base/format.ts';
 import { quoteName } from './dump-statements.ts';
-import { temporaryPattern } from './restore-names.ts';
-import { queryJson, runPsql, type Server } from './restore-psql.ts';
+import { temporaryNamePattern } from './restore-names.ts';
+import { queryJson, type RestoreServer, runPsql } from './restore-psql.ts';
 
 type Leftovers = {
   readonly sessions: number;
@@ -53,23 +53,26 @@ const maxFailures = 3;
  * Removes the sessions, databases and roles of one restore (or of all restores) until none remain. Resolves with the
  * stage that the restore had reached, or null if there was nothing to remove. @throws StackError if something remains
  */
-export async function removeLeftovers(server: Server, runId?: string): Promise<'swapped' | 'not-swapped' | null> {
-  const query = leftoversQuery(temporaryPattern(runId));
+export async function removeLeftovers(
+  server: RestoreServer,
+  runId?: string,
+): Promise<'swapped' | 'not-swapped' | null> {
+  const query = leftoversQuery(temporaryNamePattern(runId));
   let reached: 'swapped' | 'not-swapped' | null = null;
   for (let round = 0, failures = 0; ; round++) {
-    const left = await queryJson<Leftovers>(server, query);
-    const names = [...new Set([...left.databases, ...left.roles])];
-    if (left.sessions === 0 && names.length === 0) return reached;
+    const leftovers = await queryJson<Leftovers>(server, query);
+    const names = [...new Set([...leftovers.databases, ...leftovers.roles])];
+    if (leftovers.sessions === 0 && names.length === 0) return reached;
     if (round === maxRounds) {
       throw new StackError('timeout', `the restore's temporary objects are still in use: ${list(names)}`);
     }
-    if (left.sessions > 0) {
+    if (leftovers.sessions > 0) {
       await sleep(250);
       continue;
     }
     // The role is created first and removed last, unless the swap removes it.
-    reached ??= left.roles.length === 0 ? 'swapped' : 'not-swapped';
-    await runPsql(server, dropScript(left)).catch((error: unknown) => {
+    reached ??= leftovers.roles.length === 0 ? 'swapped' : 'not-swapped';
+    await runPsql(server, dropScript(leftovers)).catch((error: unknown) => {
       failures += 1;
       if (!(error instanceof StackError) || error.kind !== 'rejected' || failures === maxFailures) throw error;
     });

@@ -1,12 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
-import { dumpPieces } from './dump-lines.ts';
-import { connectTarget, databaseStatement, quoteName } from './dump-statements.ts';
-import { incompleteSetting, isTemporaryName } from './restore-names.ts';
+import { createDumpSplitter } from './dump-lines.ts';
+import { connectTarget, parseDatabaseStatement, quoteName } from './dump-statements.ts';
+import { incompleteRestoreSetting, isTemporaryName } from './restore-names.ts';
 
 /** pg_dump's comment on each object, between two lines of `--` (pg_backup_archiver.c, _printTocEntry). */
 const objectComment = /^-- (?:Data for )?Name: (.*); Type: (.*); Schema: (.*); Owner: /;
 /** Earlier paws-top versions kept heartbeat and ledger tables here. They interfere with publications and are not restored. */
-const ownSchema = 'paws_top';
+const pawsTopSchema = 'paws_top';
 
 /** Re-encodes a string as latin1 text of its UTF-8 bytes, the form in which dump lines are held. */
 export const asDumpText = (text: string): string => Buffer.from(text).toString('latin1');
@@ -16,8 +16,8 @@ export const asDumpText = (text: string): string => Buffer.from(text).toString('
  * database to load it into. `restore-sql.ts` handles roles, CREATE DATABASE and connection limits. Omitted SQL is
  * replaced by empty lines, so that psql's line numbers match the file.
  */
-export function dumpEditor(targets: ReadonlyMap<string, string>) {
-  const pieces = dumpPieces();
+export function createDumpEditor(targets: ReadonlyMap<string, string>) {
+  const pieces = createDumpSplitter();
   /** False before the first `\connect`, and inside a temporary database that the backup happened to include. */
   let isConnected = false;
   let isOwnObject = false;
@@ -32,7 +32,8 @@ export function dumpEditor(targets: ReadonlyMap<string, string>) {
   function trackOwnObject(text: string): void {
     const [, name, type, schema] = (previous === '--' && objectComment.exec(text)) || [];
     if (schema !== undefined) {
-      isOwnObject = schema === ownSchema || name === `SCHEMA ${ownSchema}` || (type === 'SCHEMA' && name === ownSchema);
+      isOwnObject =
+        schema === pawsTopSchema || name === `SCHEMA ${pawsTopSchema}` || (type === 'SCHEMA' && name === pawsTopSchema);
     } else if (text.startsWith('\\') || text.startsWith('-- PostgreSQL database ')) isOwnObject = false;
     previous = text;
   }
@@ -47,10 +48,11 @@ export function dumpEditor(targets: ReadonlyMap<string, string>) {
     }
     // These commands come in pairs, and both halves must be kept.
     if (/^\\(un)?restrict /.test(text)) return text;
-    const statement = databaseStatement(text);
+    const statement = parseDatabaseStatement(text);
     if (statement !== null) {
       const target = targetOf(statement.database);
-      if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteSetting)) return null;
+      if (target === null || statement.kind !== 'other' || statement.after.includes(incompleteRestoreSetting))
+        return null;
       return statement.before + asDumpText(quoteName(target)) + statement.after;
     }
     // Keep a SET that follows an omitted object, because it applies to the objects after it.

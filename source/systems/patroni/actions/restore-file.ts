@@ -3,7 +3,7 @@ import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
-import { type DumpFacts, readDump } from './dump-facts.ts';
+import { createDumpScanner, type DumpSummary } from './dump-facts.ts';
 
 /** Opens a dump for reading, and decompresses it if it has a gzip header, regardless of the file name. */
 async function openDump(path: string): Promise<Readable> {
@@ -32,7 +32,7 @@ export async function fileVersion(path: string): Promise<string> {
   return [path, file.ino, file.size, file.mtimeMs].join();
 }
 
-export type CheckedDump = DumpFacts & { readonly path: string; readonly fileVersion: string };
+export type CheckedDump = DumpSummary & { readonly path: string; readonly fileVersion: string };
 
 /** Caches the last result, because the preview and the restore both check the same, possibly large, file. */
 let lastChecked: CheckedDump | null = null;
@@ -41,8 +41,8 @@ let lastChecked: CheckedDump | null = null;
 export async function checkDump(path: string, signal?: AbortSignal): Promise<CheckedDump> {
   const version = await fileVersion(path);
   if (lastChecked?.fileVersion === version) return lastChecked;
-  const dump = readDump();
-  for await (const chunk of chunksOf(path)) {
+  const dump = createDumpScanner();
+  for await (const chunk of readDumpChunks(path)) {
     if (signal?.aborted) throw new StackError('precondition', 'interrupted: nothing was changed');
     if (!dump.push(chunk)) break;
   }
@@ -51,7 +51,7 @@ export async function checkDump(path: string, signal?: AbortSignal): Promise<Che
 }
 
 /** @throws StackError `precondition` */
-export async function* chunksOf(path: string): AsyncGenerator<Buffer> {
+export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
   try {
     yield* (await openDump(path)) as AsyncIterable<Buffer>;
   } catch (error) {
@@ -60,7 +60,7 @@ export async function* chunksOf(path: string): AsyncGenerator<Buffer> {
 }
 
 /** Returns why the server's version cannot restore this dump, or null if it can. `server` is `server_version_num`. */
-export function versionProblem(path: string, dump: Pick<DumpFacts, 'version'>, server: number): string | null {
+export function restoreVersionProblem(path: string, dump: Pick<DumpSummary, 'version'>, server: number): string | null {
   if (server < 130_000) return 'restore requires PostgreSQL 13 or newer';
   const major = Number.parseInt(dump.version ?? '0', 10);
   if (major > Math.floor(server / 10_000)) {

@@ -20,9 +20,9 @@ export function restoreNames(runId: string) {
 }
 
 /** A regular expression, valid in JavaScript and PostgreSQL, for the names of one restore, or by default of any. */
-export const temporaryPattern = (runId = '[0-9a-f]{8}'): string => `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
+export const temporaryNamePattern = (runId = '[0-9a-f]{8}'): string => `^paws_top_restore_${runId}(_(new|old)[0-9]+)?$`;
 
-export const isTemporaryName = (name: string): boolean => new RegExp(temporaryPattern()).test(name);
+export const isTemporaryName = (name: string): boolean => new RegExp(temporaryNamePattern()).test(name);
 
 /** Marks a database that an in-place restore has not finished loading. The setting's value is the run id. */
-export const incompleteSetting = 'paws_top.incomplete_restore';
+export const incompleteRestoreSetting = 'paws_top.incomplete_restore';

@@ -1,14 +1,14 @@
 import { once } from 'node:events';
 import { StackError } from '../../../base/errors.ts';
 import type { Engine } from '../../../engine/types.ts';
-import { besideLeader, lastLine, type PostgresLeader } from './postgres-leader.ts';
+import { execOnLeader, lastErrorLine, type PostgresLeader } from './postgres-leader.ts';
 
 export const restoreArgv = [
   ...['psql', '--no-psqlrc', '--quiet', '--no-password', '--set=ON_ERROR_STOP=1', '--set=VERBOSITY=terse'],
   ...['--no-align', '--tuples-only', '--file=-'],
 ] as const;
 
-const options = [
+const pgOptions = [
   // Keep statements with password hashes out of the server log, even if they fail or are slow.
   ...['log_min_error_statement=panic', 'log_statement=none', 'log_min_duration_statement=-1'],
   ...['log_duration=off', 'client_min_messages=warning'],
@@ -21,7 +21,7 @@ const options = [
 /** psql also exits with 0 when its input is truncated, so this line confirms that the whole script ran. */
 const endMark = 'paws-top: end of script';
 
-export type Server = { readonly engine: Engine; readonly leader: PostgresLeader };
+export type RestoreServer = { readonly engine: Engine; readonly leader: PostgresLeader };
 
 type PsqlOptions = {
   /** Default `postgres`. */
@@ -37,12 +37,12 @@ type PsqlOptions = {
  * timeout, psql runs on until its current statement ends. @throws StackError; `rejected` if psql reported an error
  */
 export async function runPsql(
-  { engine, leader }: Server,
+  { engine, leader }: RestoreServer,
   script: string | Buffer | AsyncIterable<Buffer>,
   { database = 'postgres', applicationName = 'paws-top', timeoutMs = 120_000, signal }: PsqlOptions = {},
 ): Promise<string> {
-  const env = { PGOPTIONS: options, PGAPPNAME: applicationName, PGDATABASE: database };
-  const psql = await besideLeader({ engine }, leader, 'exec "$@"', restoreArgv, env);
+  const env = { PGOPTIONS: pgOptions, PGAPPNAME: applicationName, PGDATABASE: database };
+  const psql = await execOnLeader({ engine }, leader, 'exec "$@"', restoreArgv, env);
   const [stuck, ended] = [new AbortController(), new AbortController()];
   const timer = setTimeout(() => stuck.abort(), timeoutMs);
   let output = '';
@@ -67,19 +67,19 @@ export async function runPsql(
     clearTimeout(timer);
     psql.stdio.destroy();
   }
-  const who = `psql on ${leader.member}`;
+  const subject = `psql on ${leader.member}`;
   const code = psql.exitCode();
   if (code === 0 && output.endsWith(`${endMark}\n`)) return output.slice(0, -endMark.length - 1).trim();
   if (signal?.aborted)
     throw signal.reason instanceof StackError ? signal.reason : new StackError('precondition', 'interrupted');
-  if (stuck.signal.aborted) throw new StackError('timeout', `${who} made no progress for ${timeoutMs / 1_000} s`);
-  if (code !== null && code > 128) throw new StackError('closed', `${who} was killed (exit ${code})`);
-  if (code === null || code === 0) throw new StackError('closed', `${who} ended early`, { cause: failure });
+  if (stuck.signal.aborted) throw new StackError('timeout', `${subject} made no progress for ${timeoutMs / 1_000} s`);
+  if (code !== null && code > 128) throw new StackError('closed', `${subject} was killed (exit ${code})`);
+  if (code === null || code === 0) throw new StackError('closed', `${subject} ended early`, { cause: failure });
   const prefix = typeof script === 'string' || Buffer.isBuffer(script) ? '' : 'line $1: ';
-  throw new StackError('rejected', `${who}: ${lastLine(psql.said()).replace(/^psql:\S*?:(\d+): /, prefix)}`);
+  throw new StackError('rejected', `${subject}: ${lastErrorLine(psql.said()).replace(/^psql:\S*?:(\d+): /, prefix)}`);
 }
 
 /** Runs a query that returns one JSON value. @throws StackError */
-export async function queryJson<T>(server: Server, query: string, signal?: AbortSignal): Promise<T> {
+export async function queryJson<T>(server: RestoreServer, query: string, signal?: AbortSignal): Promise<T> {
   return JSON.parse(await runPsql(server, `${query};`, { timeoutMs: 15_000, signal })) as T;
 }

@@ -1,16 +1,16 @@
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { bytes, plain } from '../../../base/format.ts';
-import type { ActionMeans } from '../../kit/types.ts';
+import { bytes, sanitizeLine } from '../../../base/format.ts';
+import type { ActionDependencies } from '../../kit/types.ts';
 import { removeLeftovers } from './restore-cleanup.ts';
-import { dumpEditor } from './restore-edit.ts';
-import { type CheckedDump, chunksOf, fileVersion } from './restore-file.ts';
+import { createDumpEditor } from './restore-edit.ts';
+import { type CheckedDump, fileVersion, readDumpChunks } from './restore-file.ts';
 import { newRunId, restoreNames } from './restore-names.ts';
-import { runPsql, type Server } from './restore-psql.ts';
-import { freeBytes, reserveBytes, serverFacts } from './restore-server.ts';
+import { type RestoreServer, runPsql } from './restore-psql.ts';
+import { readFreeDiskBytes, readRestoreServerInfo, reserveBytes } from './restore-server.ts';
 import { evictScript, finishScript, prepareScript, type RestorePlan, swapScript } from './restore-sql.ts';
-import { incompleteDatabases, incompleteMessage, restoreUndoStep } from './restore-undo.ts';
+import { incompleteDatabases, incompleteRestoreMessage, restoreUndoStep } from './restore-undo.ts';
 
 /** Generous, because psql reads no input while an index on a large table is being built. */
 const loadTimeoutMs = 3_600_000;
@@ -19,9 +19,9 @@ const maxMs = 7 * 24 * 3_600_000;
 const spaceCheckMs = 1_000;
 const swapAttempts = 3;
 
-type Restore = {
-  readonly keep: ActionMeans['keep'];
-  readonly server: Server;
+type RestoreOptions = {
+  readonly keep: ActionDependencies['keep'];
+  readonly server: RestoreServer;
   readonly systemId: string;
   readonly dump: CheckedDump;
   readonly inPlace: boolean;
@@ -33,17 +33,17 @@ type Restore = {
  * Loads a dump into new databases and swaps them with the old ones in one transaction. An in-place restore swaps first
  * and drops the old databases before loading. @throws StackError with the cause and the state of the data
  */
-export async function restoreDump(restore: Restore): Promise<void> {
+export async function restoreDump(restore: RestoreOptions): Promise<void> {
   const { keep, server, dump, inPlace, signal, say } = restore;
   const runId = newRunId();
   const { run } = restoreNames(runId);
-  const file = plain(basename(dump.path));
-  const what = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
-  const release = await keep(what, [restoreUndoStep(runId, restore.systemId)], { maxMs });
+  const file = sanitizeLine(basename(dump.path));
+  const description = inPlace ? `incomplete in-place restore from ${file}` : `restore from ${file}`;
+  const release = await keep(description, [restoreUndoStep(runId, restore.systemId)], { maxMs });
   let stage: 'loading' | 'swapping' | 'swapped' = 'loading';
   try {
     await removeLeftovers(server);
-    const plan: RestorePlan = { runId, dump, inPlace, server: await serverFacts(server, signal) };
+    const plan: RestorePlan = { runId, dump, inPlace, server: await readRestoreServerInfo(server, signal) };
     const session = { applicationName: run, signal };
     await runPsql(server, `CREATE ROLE ${run}; CREATE DATABASE ${run} TEMPLATE template0 CONNECTION LIMIT 0;`, session);
     await runPsql(server, prepareScript(plan), { ...session, database: run });
@@ -69,7 +69,7 @@ export async function restoreDump(restore: Restore): Promise<void> {
 }
 
 /** Cleans up after a failure. `state` describes which data the server has; `left` means the journal entry must stay. */
-async function recover({ server, inPlace }: Restore, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
+async function recover({ server, inPlace }: RestoreOptions, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
   const states = {
     loading: 'the old data is unchanged',
     swapping: `it is not known whether the old ${inPlace ? 'data was dropped' : 'or the new data is in place'}`,
@@ -80,22 +80,24 @@ async function recover({ server, inPlace }: Restore, runId: string, stage: 'load
   try {
     const reached = await removeLeftovers(server, runId);
     const incomplete = inPlace ? await incompleteDatabases(server, runId) : [];
-    if (incomplete.length > 0) return { state: incompleteMessage(incomplete), left: true };
+    if (incomplete.length > 0) return { state: incompleteRestoreMessage(incomplete), left: true };
     // The swap may have committed even though its response was lost.
     const known = stage !== 'swapping' || reached === null ? stage : reached === 'swapped' ? reached : 'loading';
     return { state: states[known], left: false };
   } catch (error) {
-    const why = toProblem(error).message;
-    return { state: `${states[stage]}; temporary databases may remain (${why}): run paws-top heal`, left: true };
+    const reason = toProblem(error).message;
+    return { state: `${states[stage]}; temporary databases may remain (${reason}): run paws-top heal`, left: true };
   }
 }
 
-async function load({ server, dump, inPlace, signal, say }: Restore, { runId }: RestorePlan): Promise<void> {
+async function load({ server, dump, inPlace, signal, say }: RestoreOptions, { runId }: RestorePlan): Promise<void> {
   const { run, staged } = restoreNames(runId);
-  const editor = dumpEditor(new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)])));
+  const editor = createDumpEditor(
+    new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)])),
+  );
   async function* edited(): AsyncGenerator<Buffer> {
     yield Buffer.from('\\o /dev/null \\\\ '); // no newline, so that psql's line numbers match the file
-    for await (const chunk of chunksOf(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
+    for await (const chunk of readDumpChunks(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
   }
   say(inPlace ? 'loading the backup' : 'loading the backup beside the old data');
   const stop = new AbortController();
@@ -112,18 +114,18 @@ async function load({ server, dump, inPlace, signal, say }: Restore, { runId }: 
 }
 
 /** Aborts the load when disk space runs low. An in-place load has no old data to fall back on, so its limit is lower. */
-async function stopBeforeDiskIsFull(server: Server, inPlace: boolean, stop: AbortController): Promise<void> {
+async function stopBeforeDiskIsFull(server: RestoreServer, inPlace: boolean, stop: AbortController): Promise<void> {
   while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
-    const free = await freeBytes(server);
+    const free = await readFreeDiskBytes(server);
     if (free === null || free >= (inPlace ? reserveBytes / 2 : reserveBytes)) continue;
     const advice = inPlace ? 'free some' : 'free some, or restore with --in-place';
-    const why = `stopped with ${bytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
-    stop.abort(new StackError('precondition', why));
+    const reason = `stopped with ${bytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
+    stop.abort(new StackError('precondition', reason));
   }
 }
 
 /** Cannot be interrupted, because the swap is short and its outcome must be known. */
-async function swap(server: Server, plan: RestorePlan): Promise<void> {
+async function swap(server: RestoreServer, plan: RestorePlan): Promise<void> {
   const { run } = restoreNames(plan.runId);
   const session = { applicationName: run, database: run };
   const done = new AbortController();

@@ -1,14 +1,14 @@
 import { addAbortSignal } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { DumpFacts } from './dump-facts.ts';
-import { besideLeader } from './postgres-leader.ts';
-import { temporaryPattern } from './restore-names.ts';
-import { queryJson, type Server } from './restore-psql.ts';
+import type { DumpSummary } from './dump-facts.ts';
+import { execOnLeader } from './postgres-leader.ts';
+import { temporaryNamePattern } from './restore-names.ts';
+import { queryJson, type RestoreServer } from './restore-psql.ts';
 
-type InDatabase = { readonly name: string; readonly database: string };
+type DatabaseObject = { readonly name: string; readonly database: string };
 
 /** The state of the server that a dump is restored into. */
-export type ServerFacts = {
+export type RestoreServerInfo = {
   /** `server_version_num`, such as 150014. */
   readonly version: number;
   /** PostgreSQL's system identifier, which is the same on all members of a cluster. */
@@ -22,24 +22,24 @@ export type ServerFacts = {
   /** The roles that replication and Patroni depend on. A restore never changes them. */
   readonly ownRoles: readonly string[];
   readonly tablespaces: readonly string[];
-  readonly subscriptions: readonly InDatabase[];
-  readonly logicalSlots: readonly InDatabase[];
-  readonly preparedTransactions: readonly InDatabase[];
+  readonly subscriptions: readonly DatabaseObject[];
+  readonly logicalSlots: readonly DatabaseObject[];
+  readonly preparedTransactions: readonly DatabaseObject[];
   readonly maxWalBytes: number;
   /** Size of the databases left behind by interrupted restores. The next restore removes them first. */
   readonly leftoverBytes: number;
 };
 
-const listOf = (value: string, from: string): string =>
+const jsonArraySql = (value: string, from: string): string =>
   `(select coalesce(json_agg(${value} order by ${value}::text), '[]') from ${from})`;
-const inDatabase = (name: string, database: string): string =>
+const databaseObjectSql = (name: string, database: string): string =>
   `json_build_object('name', ${name}, 'database', ${database})`;
 
 /** PostgreSQL 15 added the locale provider and `daticulocale`, 16 the ICU rules, and 17 renamed the column to `datlocale`. */
-const factsQuery = `select json_build_object(
+const serverInfoQuery = `select json_build_object(
   'version', current_setting('server_version_num')::int,
   'systemId', (select system_identifier::text from pg_control_system()),
-  'databases', ${listOf('datname', `pg_database where datallowconn and datname !~ '${temporaryPattern()}'`)},
+  'databases', ${jsonArraySql('datname', `pg_database where datallowconn and datname !~ '${temporaryNamePattern()}'`)},
   'createOptions', (select json_object_agg(datname, concat_ws(' ',
       format('ENCODING %L LC_COLLATE %L LC_CTYPE %L', pg_encoding_to_char(encoding), datcollate, datctype),
       (select format('TABLESPACE %I', spcname) from pg_tablespace where oid = dattablespace),
@@ -52,18 +52,18 @@ const factsQuery = `select json_build_object(
   'catalogGrants', (select coalesce(json_agg(format('GRANT EXECUTE ON FUNCTION %s TO %I;', proc.oid::regprocedure, rolname)), '[]')
     from pg_proc as proc, aclexplode(proacl) join pg_roles on pg_roles.oid = grantee
     where pronamespace = 'pg_catalog'::regnamespace and proc.oid < 16384 and grantee <> proowner and rolname !~ '^pg_'),
-  'roles', ${listOf('rolname', 'pg_roles')},
-  'ownRoles', ${listOf('rolname', 'pg_roles where rolsuper or rolreplication')},
-  'tablespaces', ${listOf('spcname', 'pg_tablespace')},
-  'subscriptions', ${listOf(inDatabase('subname', 'datname'), 'pg_subscription join pg_database as db on db.oid = subdbid')},
-  'logicalSlots', ${listOf(inDatabase('slot_name', 'database'), 'pg_replication_slots where database is not null')},
-  'preparedTransactions', ${listOf(inDatabase('gid', 'database'), 'pg_prepared_xacts')},
+  'roles', ${jsonArraySql('rolname', 'pg_roles')},
+  'ownRoles', ${jsonArraySql('rolname', 'pg_roles where rolsuper or rolreplication')},
+  'tablespaces', ${jsonArraySql('spcname', 'pg_tablespace')},
+  'subscriptions', ${jsonArraySql(databaseObjectSql('subname', 'datname'), 'pg_subscription join pg_database as db on db.oid = subdbid')},
+  'logicalSlots', ${jsonArraySql(databaseObjectSql('slot_name', 'database'), 'pg_replication_slots where database is not null')},
+  'preparedTransactions', ${jsonArraySql(databaseObjectSql('gid', 'database'), 'pg_prepared_xacts')},
   'maxWalBytes', pg_size_bytes(current_setting('max_wal_size')),
-  'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryPattern()}'))`;
+  'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryNamePattern()}'))`;
 
 /** @throws StackError */
-export async function serverFacts(server: Server, signal?: AbortSignal): Promise<ServerFacts> {
-  const facts = await queryJson<ServerFacts>(server, factsQuery, signal);
+export async function readRestoreServerInfo(server: RestoreServer, signal?: AbortSignal): Promise<RestoreServerInfo> {
+  const facts = await queryJson<RestoreServerInfo>(server, serverInfoQuery, signal);
   return { ...facts, ownRoles: [...new Set([...facts.ownRoles, ...server.leader.roles])] };
 }
 
@@ -75,7 +75,10 @@ export const reserveBytes = 64 * megabyte;
  * Estimates the disk space needed for a second copy of the data. A row has a 28-byte header and needs about as much
  * again in an index, an empty database takes 8 MB, and all data also passes through the WAL.
  */
-export function requiredBytes(dump: DumpFacts, { maxWalBytes }: Pick<ServerFacts, 'maxWalBytes'>): number {
+export function estimateRestoreBytes(
+  dump: DumpSummary,
+  { maxWalBytes }: Pick<RestoreServerInfo, 'maxWalBytes'>,
+): number {
   const data = 1.5 * dump.bytes + 64 * dump.rows + 8 * megabyte * (dump.databases.length + 1);
   return data + Math.min(data, maxWalBytes) + reserveBytes;
 }
@@ -83,8 +86,8 @@ export function requiredBytes(dump: DumpFacts, { maxWalBytes }: Pick<ServerFacts
 const freeSpaceScript = `folder=$(psql -XAtqw -d postgres -c 'show data_directory') && df -Pk "$folder/base"`;
 
 /** Returns the free space on the member's data volume, or null if it cannot be determined. */
-export async function freeBytes({ engine, leader }: Server): Promise<number | null> {
-  const output = await besideLeader({ engine }, leader, freeSpaceScript, [])
+export async function readFreeDiskBytes({ engine, leader }: RestoreServer): Promise<number | null> {
+  const output = await execOnLeader({ engine }, leader, freeSpaceScript, [])
     .then(({ stdio }) => text(addAbortSignal(AbortSignal.timeout(5_000), stdio.end())))
     .catch(() => ''); // the container is stopped or paused
   const kilobytes = /\s(\d+)\s+\d+%\s/.exec(output)?.[1];

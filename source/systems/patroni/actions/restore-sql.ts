@@ -1,14 +1,14 @@
 /** Input for the SQL scripts around the dump. They are built as latin1, like the dump's lines, and returned as bytes. */
-import type { DumpDatabase, DumpFacts } from './dump-facts.ts';
-import { namesIn, quoteName, quoteText } from './dump-statements.ts';
+import type { DumpDatabase, DumpSummary } from './dump-facts.ts';
+import { namesInStatement, quoteName, quoteText } from './dump-statements.ts';
 import { asDumpText } from './restore-edit.ts';
-import { incompleteSetting, isTemporaryName, restoreNames } from './restore-names.ts';
-import type { ServerFacts } from './restore-server.ts';
+import { incompleteRestoreSetting, isTemporaryName, restoreNames } from './restore-names.ts';
+import type { RestoreServerInfo } from './restore-server.ts';
 
 export type RestorePlan = {
   readonly runId: string;
-  readonly dump: Pick<DumpFacts, 'databases' | 'globals'>;
-  readonly server: Pick<ServerFacts, 'createOptions' | 'catalogGrants' | 'roles' | 'ownRoles' | 'tablespaces'>;
+  readonly dump: Pick<DumpSummary, 'databases' | 'globals'>;
+  readonly server: Pick<RestoreServerInfo, 'createOptions' | 'catalogGrants' | 'roles' | 'ownRoles' | 'tablespaces'>;
   /** Whether to swap in empty databases first and load them afterwards. */
   readonly inPlace: boolean;
 };
@@ -26,10 +26,10 @@ function splitGlobals({ runId, dump, server }: RestorePlan): { early: string[]; 
   const [early, late]: [string[], string[]] = [[], []];
   const existing = new Set([...server.roles, ...server.ownRoles]);
   for (const text of dump.globals) {
-    const [created] = namesIn('createRole', text);
-    const [altered] = namesIn('alterRole', text);
-    const [tablespace] = namesIn('createTablespace', text);
-    const roles = [created ?? altered ?? namesIn('grantRole', text)].flat();
+    const [created] = namesInStatement('createRole', text);
+    const [altered] = namesInStatement('alterRole', text);
+    const [tablespace] = namesInStatement('createTablespace', text);
+    const roles = [created ?? altered ?? namesInStatement('grantRole', text)].flat();
     if (/^(\xef\xbb\xbf)?--/.test(text) || text.startsWith('\\') || roles.some(isTemporaryName)) continue;
     if (text.startsWith('SET ')) for (const lines of [early, late]) lines.push(text);
     else if (tablespace !== undefined) early.push(...(server.tablespaces.includes(tablespace) ? [] : [text]));
@@ -71,9 +71,11 @@ export function swapScript(plan: RestorePlan): Buffer {
     `ALTER DATABASE ${name(database.name)} RENAME TO ${replaced(index)};`,
     '\\endif',
     `ALTER DATABASE ${staged(index)} RENAME TO ${name(database.name)};`,
-    ...(plan.inPlace && database.create !== null ? [] : opening(database)),
+    ...(plan.inPlace && database.create !== null ? [] : openToClientsSql(database)),
     ...(database.create === null ? [copyProperties(replaced(index), database.name)] : []),
-    ...(plan.inPlace ? [`ALTER DATABASE ${name(database.name)} SET ${incompleteSetting} = '${plan.runId}';`] : []),
+    ...(plan.inPlace
+      ? [`ALTER DATABASE ${name(database.name)} SET ${incompleteRestoreSetting} = '${plan.runId}';`]
+      : []),
   ];
   const swaps = plan.dump.databases.map((database, index) => ({ database, lines: swap(database, index) }));
   return script([
@@ -109,13 +111,13 @@ export const finishScript = ({ dump }: RestorePlan): Buffer =>
   script([
     'BEGIN;',
     ...dump.databases.flatMap((database) => [
-      ...(database.create === null ? [] : opening(database)),
-      `ALTER DATABASE ${name(database.name)} RESET ${incompleteSetting};`,
+      ...(database.create === null ? [] : openToClientsSql(database)),
+      `ALTER DATABASE ${name(database.name)} RESET ${incompleteRestoreSetting};`,
     ]),
     'COMMIT;',
   ]);
 
-const opening = (database: DumpDatabase): readonly string[] =>
+const openToClientsSql = (database: DumpDatabase): readonly string[] =>
   [' CONNECTION LIMIT = -1;', ...database.opening].map((rest) => `ALTER DATABASE ${name(database.name)}${rest}`);
 
 /**
@@ -141,5 +143,5 @@ BEGIN
   END IF;
   DELETE FROM pg_db_role_setting WHERE setdatabase = new.oid;
   UPDATE pg_db_role_setting SET setdatabase = new.oid WHERE setdatabase = old.oid;
-  ALTER DATABASE ${to} RESET ${incompleteSetting};
+  ALTER DATABASE ${to} RESET ${incompleteRestoreSetting};
 END $$;`;

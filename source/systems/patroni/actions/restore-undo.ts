@@ -4,8 +4,8 @@ import type { SystemUndo } from '../../kit/types.ts';
 import type { RunUndo } from '../../system.ts';
 import { postgresMembers } from './postgres-leader.ts';
 import { removeLeftovers } from './restore-cleanup.ts';
-import { incompleteSetting } from './restore-names.ts';
-import { queryJson, type Server } from './restore-psql.ts';
+import { incompleteRestoreSetting } from './restore-names.ts';
+import { queryJson, type RestoreServer } from './restore-psql.ts';
 
 /** `systemId` identifies the cluster later, even if the leader has changed. */
 export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => ({
@@ -17,14 +17,14 @@ export const restoreUndoStep = (runId: string, systemId: string): SystemUndo => 
 });
 
 /** Lists the databases that an in-place restore has emptied but not finished loading. @throws StackError */
-export const incompleteDatabases = (server: Server, runId: string): Promise<readonly string[]> =>
+export const incompleteDatabases = (server: RestoreServer, runId: string): Promise<readonly string[]> =>
   queryJson(
     server,
     `select coalesce(json_agg(datname order by datname), '[]') from pg_db_role_setting join pg_database as db on db.oid = setdatabase
-      where '${incompleteSetting}=${runId}' = any (setconfig) and datname <> 'template1'`,
+      where '${incompleteRestoreSetting}=${runId}' = any (setconfig) and datname <> 'template1'`,
   );
 
-export const incompleteMessage = (databases: readonly string[]): string =>
+export const incompleteRestoreMessage = (databases: readonly string[]): string =>
   `the old data is gone and the restore of ${list(databases)} is incomplete; ` +
   'all but postgres are closed to clients (CONNECTION LIMIT 0); run restore again';
 
@@ -52,12 +52,12 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
   if (primary === undefined || second !== undefined) {
     const failed = answers.find((answer) => answer.status === 'rejected');
     if (failed === undefined && cluster.length === 0) return null; // the cluster was reinitialised
-    const why = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
-    throw new StackError('unreachable', `PostgreSQL has no single primary${why}; run heal again when it has one`);
+    const detail = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
+    throw new StackError('unreachable', `PostgreSQL has no single primary${detail}; run heal again when it has one`);
   }
   const reached = await removeLeftovers(primary.server, runId);
   const incomplete = await incompleteDatabases(primary.server, runId);
-  if (incomplete.length > 0) throw new StackError('precondition', incompleteMessage(incomplete));
+  if (incomplete.length > 0) throw new StackError('precondition', incompleteRestoreMessage(incomplete));
   if (reached === null) return null;
   return reached === 'swapped'
     ? 'the restore had completed; the replaced databases were removed'

@@ -1,54 +1,63 @@
 import { basename } from 'node:path';
 import { StackError, toProblem } from '../../../base/errors.ts';
-import { bytes, list, plain } from '../../../base/format.ts';
+import { bytes, list, sanitizeLine } from '../../../base/format.ts';
 import { untilSettled } from '../../kit/actions/health.ts';
 import { inPlaceChoice } from '../../kit/actions/operations.ts';
-import { leaveIt, leftAlone, previewOf, refusal } from '../../kit/preview.ts';
-import type { Action, ActionMeans } from '../../kit/types.ts';
-import { pathOf } from '../../kit/whole-file.ts';
-import { streamsAsBefore } from '../leadership.ts';
-import { noLeader } from './backup.ts';
-import { postgresLeader, postgresMembers } from './postgres-leader.ts';
-import { type CheckedDump, checkDump, versionProblem } from './restore-file.ts';
+import { cancelChoice, cancelledMessage, previewOf, refusedPreview } from '../../kit/preview.ts';
+import type { Action, ActionDependencies } from '../../kit/types.ts';
+import { resolveUserPath } from '../../kit/whole-file.ts';
+import { isReplicationRestored } from '../leadership.ts';
+import { backupUnavailableReason } from './backup.ts';
+import { findPostgresLeader, postgresMembers } from './postgres-leader.ts';
+import { type CheckedDump, checkDump, restoreVersionProblem } from './restore-file.ts';
 import { restoreArgv } from './restore-psql.ts';
 import { restoreDump } from './restore-run.ts';
-import { freeBytes, requiredBytes, type ServerFacts, serverFacts } from './restore-server.ts';
+import {
+  estimateRestoreBytes,
+  type RestoreServerInfo,
+  readFreeDiskBytes,
+  readRestoreServerInfo,
+} from './restore-server.ts';
 
 /** Returns the names that are not in `others`, except `template1`, sanitised for display. */
 const without = (names: readonly string[], others: readonly string[]): readonly string[] =>
-  names.filter((name) => !others.includes(name) && name !== 'template1').map(plain);
+  names.filter((name) => !others.includes(name) && name !== 'template1').map(sanitizeLine);
 
 const databasesOf = (dump: CheckedDump): readonly string[] => dump.databases.map(({ name }) => name);
 
 /** Lists the objects in databases that the dump replaces, formatted like `sub1 in shop`. */
-const affected = (objects: ServerFacts['subscriptions'], dump: CheckedDump): readonly string[] =>
+const affected = (objects: RestoreServerInfo['subscriptions'], dump: CheckedDump): readonly string[] =>
   objects
     .filter(({ database }) => databasesOf(dump).includes(database))
-    .map(({ name, database }) => plain(`${name} in ${database}`));
+    .map(({ name, database }) => sanitizeLine(`${name} in ${database}`));
 
 /** Checks the dump against the leader. `obstacle` is why it cannot be restored there, or null. @throws StackError */
-async function examine(means: ActionMeans, dump: CheckedDump, signal?: AbortSignal) {
-  const server = { engine: means.engine, leader: await postgresLeader(means) };
-  const facts = await serverFacts(server, signal);
+async function inspectServer(means: ActionDependencies, dump: CheckedDump, signal?: AbortSignal) {
+  const server = { engine: means.engine, leader: await findPostgresLeader(means) };
+  const facts = await readRestoreServerInfo(server, signal);
   const prepared = affected(facts.preparedTransactions, dump);
   const blocked = `prepared transactions keep a database from being replaced: ${list(prepared)}; commit or roll them back first`;
-  const obstacle = versionProblem(dump.path, dump, facts.version) ?? (prepared.length > 0 ? blocked : null);
+  const obstacle = restoreVersionProblem(dump.path, dump, facts.version) ?? (prepared.length > 0 ? blocked : null);
   return { server, facts, obstacle };
 }
 
 /** Returns why the restore must run in place, or null. The text omits the free space, because a preview must be stable. */
-async function whyInPlace(means: ActionMeans, dump: CheckedDump, facts: ServerFacts): Promise<string | null> {
+async function inPlaceReason(
+  means: ActionDependencies,
+  dump: CheckedDump,
+  facts: RestoreServerInfo,
+): Promise<string | null> {
   if (dump.hasPgCron) return 'pg_cron cannot be created in a temporary database';
-  const required = requiredBytes(dump, facts);
+  const required = estimateRestoreBytes(dump, facts);
   // Replicas also need room for both copies.
   const members = postgresMembers(await means.access(), await means.containers());
-  const free = await Promise.all(members.map((leader) => freeBytes({ engine: means.engine, leader })));
+  const free = await Promise.all(members.map((leader) => readFreeDiskBytes({ engine: means.engine, leader })));
   const full = members.filter((_, index) => (free[index] ?? required) + facts.leftoverBytes < required);
   if (full.length === 0) return null;
   return `A second copy needs about ${bytes(required)}, more than is free on ${list(full.map(({ member }) => member))}`;
 }
 
-function describeEffects(dump: CheckedDump, facts: ServerFacts, member: string): readonly string[] {
+function describeEffects(dump: CheckedDump, facts: RestoreServerInfo, member: string): readonly string[] {
   const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
     names.length === 0 ? [] : [`${start}${list(names)}${end}.`];
   return [
@@ -89,15 +98,15 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
   many: false,
   ask: { what: 'File', hint: 'backup.sql or backup.sql.gz, as backed up here or made by pg_dumpall', initial: '' },
   unavailable(_target, seen) {
-    return noLeader(seen) ?? (seen.report.patroni?.writable === false ? 'nobody takes writes' : null);
+    return backupUnavailableReason(seen) ?? (seen.report.patroni?.writable === false ? 'nobody takes writes' : null);
   },
   async preview({ means, input }) {
-    if (input.trim() === '') return refusal('say which file');
-    const dump = await checkDump(pathOf(input.trim()));
-    if (dump.problem !== null) return refusal(`${dump.path} ${dump.problem}`);
-    const { server, facts, obstacle } = await examine(means, dump);
-    if (obstacle !== null) return refusal(obstacle);
-    const reason = alwaysInPlace ? null : await whyInPlace(means, dump, facts);
+    if (input.trim() === '') return refusedPreview('say which file');
+    const dump = await checkDump(resolveUserPath(input.trim()));
+    if (dump.problem !== null) return refusedPreview(`${dump.path} ${dump.problem}`);
+    const { server, facts, obstacle } = await inspectServer(means, dump);
+    if (obstacle !== null) return refusedPreview(obstacle);
+    const reason = alwaysInPlace ? null : await inPlaceReason(means, dump, facts);
     const inPlace = alwaysInPlace || reason !== null;
     const { member } = server.leader;
     return previewOf({
@@ -107,25 +116,25 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
         inPlace ? inPlaceEffect : swapEffect,
       ],
       literal: [`${restoreArgv.join(' ')} < ${dump.path}   # on ${member}, edited to fill new databases`],
-      choices: inPlace ? [leaveIt, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
+      choices: inPlace ? [cancelChoice, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
     });
   },
-  async run(running) {
-    const { means, seen, input, choice, signal, say } = running;
-    if (choice === leaveIt.id) return leftAlone;
+  async run(context) {
+    const { means, seen, input, choice, signal, say } = context;
+    if (choice === cancelChoice.id) return cancelledMessage;
     const before = means.seen() ?? seen;
     const dump = await checkRestorable(input, signal);
-    const { server, facts, obstacle } = await examine(means, dump, signal);
+    const { server, facts, obstacle } = await inspectServer(means, dump, signal);
     if (obstacle !== null) throw new StackError('precondition', obstacle);
     const inPlace = choice === inPlaceChoice.id;
     await restoreDump({ keep: means.keep, server, systemId: facts.systemId, dump, inPlace, signal, say });
     const restored = dump.databases.length === 0 ? 'roles' : list(without(databasesOf(dump), []));
     const result = `${restored} restored from ${basename(dump.path)} on ${server.leader.member}`;
     say('waiting for the replicas');
-    await untilSettled(running, 'patroni', { before, since: Date.now(), settled: streamsAsBefore }).catch(
+    await untilSettled(context, 'patroni', { before, since: Date.now(), settled: isReplicationRestored }).catch(
       (error: unknown) => {
-        const why = signal.aborted ? 'interrupted while waiting for the replicas' : toProblem(error).message;
-        throw new StackError('timeout', `${result}, but: ${why}`);
+        const detail = signal.aborted ? 'interrupted while waiting for the replicas' : toProblem(error).message;
+        throw new StackError('timeout', `${result}, but: ${detail}`);
       },
     );
     // Clears the journal entries of earlier restores.
@@ -140,7 +149,7 @@ export const restoreAction = createRestoreAction(false);
 
 /** @throws StackError `precondition` unless the file is a complete dump */
 export async function checkRestorable(file: string, signal: AbortSignal): Promise<CheckedDump> {
-  const dump = await checkDump(pathOf(file.trim()), signal);
+  const dump = await checkDump(resolveUserPath(file.trim()), signal);
   if (dump.problem !== null) throw new StackError('precondition', `${dump.path} ${dump.problem}`);
   return dump;
 }

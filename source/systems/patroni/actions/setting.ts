@@ -4,10 +4,10 @@ import { type Fields, fieldsOf, isFields } from '../../kit/fields.ts';
 import type { DiffLine } from '../../kit/types.ts';
 
 /** A change to Patroni's dynamic configuration in etcd. A null value removes the setting, so that its default applies. */
-export type Setting = { readonly path: readonly string[]; readonly value: string | number | boolean | null };
+export type SettingChange = { readonly path: readonly string[]; readonly value: string | number | boolean | null };
 
 /** Patroni's own settings (patroni docs/dynamic_configuration.rst). Any other name is a PostgreSQL parameter. */
-const patroniOwn: ReadonlySet<string> = new Set([
+const patroniSettingNames: ReadonlySet<string> = new Set([
   ...['loop_wait', 'ttl', 'retry_timeout', 'maximum_lag_on_failover', 'maximum_lag_on_syncnode', 'check_timeline'],
   ...['max_timelines_history', 'primary_start_timeout', 'primary_stop_timeout', 'master_start_timeout'],
   ...['master_stop_timeout', 'synchronous_mode', 'synchronous_mode_strict', 'synchronous_node_count', 'failsafe_mode'],
@@ -15,68 +15,69 @@ const patroniOwn: ReadonlySet<string> = new Set([
 ]);
 
 /** Parameters that Patroni ignores in the dynamic configuration or sets itself (postgresql_configuration.rst). */
-const notHere: ReadonlySet<string> = new Set([
+const managedParameters: ReadonlySet<string> = new Set([
   ...['listen_addresses', 'port', 'cluster_name', 'hot_standby', 'data_directory', 'primary_conninfo'],
   ...['primary_slot_name', 'synchronous_standby_names', 'recovery_target_timeline', 'external_pid_file'],
 ]);
 
 /** Parses input such as `name = value`, `postgresql.use_slots = off` or `name =`. @throws StackError `usage` */
-export function parseSetting(text: string): Setting {
+export function parseSetting(text: string): SettingChange {
   const match = /^\s*([A-Za-z_][\w.]*)\s*=\s*(.*?)\s*$/.exec(text);
   if (match === null) throw new StackError('usage', 'write it as: max_connections = 60 (nothing after = takes it out)');
-  const [, name = '', given = ''] = match;
+  const [, name = '', rawValue = ''] = match;
   if (name === 'pause') throw new StackError('usage', 'maintenance mode is an action of its own');
   const path = pathOf(name);
-  const own = path[0] !== 'postgresql' || path[1] !== 'parameters';
+  const isPatroniSetting = path[0] !== 'postgresql' || path[1] !== 'parameters';
   const last = path.at(-1) ?? '';
-  if (!own && notHere.has(last)) throw new StackError('usage', `${last} is not set here: Patroni sets it by itself`);
-  return { path, value: readValue(given, own) };
+  if (!isPatroniSetting && managedParameters.has(last))
+    throw new StackError('usage', `${last} is not set here: Patroni sets it by itself`);
+  return { path, value: readValue(rawValue, isPatroniSetting) };
 }
 
 function pathOf(name: string): readonly string[] {
   const parameter = /^postgresql\.parameters\.(.+)$/.exec(name)?.[1];
   if (parameter !== undefined) return ['postgresql', 'parameters', parameter];
-  if (patroniOwn.has(name)) return [name];
+  if (patroniSettingNames.has(name)) return [name];
   if (/^(postgresql|standby_cluster|slots)\./.test(name)) return name.split('.');
   return ['postgresql', 'parameters', name]; // extension parameters also contain dots
 }
 
 /** Converts `on` and `off` to booleans only for Patroni's own settings; PostgreSQL expects them as strings. */
-function readValue(text: string, own: boolean): Setting['value'] {
+function readValue(text: string, isPatroniSetting: boolean): SettingChange['value'] {
   if (text === '') return null;
   const quoted = /^"(.*)"$|^'(.*)'$/.exec(text);
   if (quoted !== null) return quoted[1] ?? quoted[2] ?? '';
   if (/^-?\d+(\.\d+)?$/.test(text)) return Number(text);
   if (/^(true|false)$/i.test(text)) return text.toLowerCase() === 'true';
-  if (own && /^(on|off|yes|no)$/i.test(text)) return /^(on|yes)$/i.test(text);
+  if (isPatroniSetting && /^(on|off|yes|no)$/i.test(text)) return /^(on|yes)$/i.test(text);
   return text;
 }
 
 /** Returns the name of the PostgreSQL parameter, or null for a Patroni setting. */
-export const parameterOf = ({ path }: Setting): string | null =>
+export const parameterNameOf = ({ path }: SettingChange): string | null =>
   path[0] === 'postgresql' && path[1] === 'parameters' ? (path[2] ?? null) : null;
 
 /** Builds the body of PATCH /config, in which null removes a key (patroni docs/rest_api.rst). */
-export const patchOf = ({ path, value }: Setting): object =>
+export const toConfigPatch = ({ path, value }: SettingChange): object =>
   path.reduceRight<unknown>((inner, key) => ({ [key]: inner }), value) as object;
 
 /** Redacts a value before it is stored. Free text may contain a secret; numbers, sizes and on/off are left as they are. */
-export const keptOf = <Value>(value: Value): Value | '…' =>
+export const redactSettingValue = <Value>(value: Value): Value | '…' =>
   typeof value !== 'string' || /^(-?[\d.]+ ?[A-Za-z]{0,3}|on|off)$/.test(value) ? value : '…';
 
-export function currentOf(config: Fields, { path }: Setting): unknown {
+export function currentSettingValue(config: Fields, { path }: SettingChange): unknown {
   return path.reduce<unknown>((at, key) => (isFields(at) ? fieldsOf(at)[key] : undefined), config);
 }
 
 /** Returns a diff of the changed setting under its parent keys, or an empty array if nothing changes. */
-export function diffOf(config: Fields, setting: Setting): readonly DiffLine[] {
+export function settingDiffOf(config: Fields, setting: SettingChange): readonly DiffLine[] {
   const { path, value } = setting;
-  const before = currentOf(config, setting);
+  const before = currentSettingValue(config, setting);
   if (JSON.stringify(before ?? null) === JSON.stringify(value)) return [];
   const parents = path.slice(0, -1);
   const last = `${'  '.repeat(parents.length)}${path.at(-1)}: `;
-  const line = (sign: '+' | '-', what: unknown): readonly DiffLine[] =>
-    what === undefined || what === null ? [] : [{ sign, text: `${last}${written(what)}` }];
+  const line = (sign: '+' | '-', lineValue: unknown): readonly DiffLine[] =>
+    lineValue === undefined || lineValue === null ? [] : [{ sign, text: `${last}${formatValue(lineValue)}` }];
   return [
     ...parents.map((key, depth) => ({ sign: ' ' as const, text: `${'  '.repeat(depth)}${key}:` })),
     ...line('-', before),
@@ -84,31 +85,33 @@ export function diffOf(config: Fields, setting: Setting): readonly DiffLine[] {
   ];
 }
 
-const written = (value: unknown): string =>
+const formatValue = (value: unknown): string =>
   typeof value === 'string' && /^[\w./-]+( [\w./-]+)*$/.test(value) && Number.isNaN(Number(value))
     ? value
     : JSON.stringify(value);
 
 /** Patroni's defaults, in seconds (dynamic_configuration.rst). */
-const usual = { ttl: 30, loop_wait: 10, retry_timeout: 10 } as const;
-const least = { ttl: 20, loop_wait: 1, retry_timeout: 3 } as const;
+const defaultTimings = { ttl: 30, loop_wait: 10, retry_timeout: 10 } as const;
+const minTimings = { ttl: 20, loop_wait: 1, retry_timeout: 3 } as const;
 
 /** Returns warnings about the resulting timings. The leader's lease (ttl) must outlast one HA cycle and two retries. */
-export function timingWarnings(config: Fields, setting: Setting): readonly string[] {
+export function timingWarnings(config: Fields, setting: SettingChange): readonly string[] {
   const [key] = setting.path;
-  if (setting.path.length !== 1 || key === undefined || !(key in usual)) return [];
-  const of = (name: keyof typeof usual): number => {
+  if (setting.path.length !== 1 || key === undefined || !(key in defaultTimings)) return [];
+  const timing = (name: keyof typeof defaultTimings): number => {
     const value = name === key ? setting.value : config[name];
-    return typeof value === 'number' ? value : usual[name];
+    return typeof value === 'number' ? value : defaultTimings[name];
   };
-  const needed = of('loop_wait') + 2 * of('retry_timeout');
-  const name = key as keyof typeof usual;
+  const needed = timing('loop_wait') + 2 * timing('retry_timeout');
+  const name = key as keyof typeof defaultTimings;
   return [
-    ...(needed > of('ttl')
+    ...(needed > timing('ttl')
       ? [
-          `loop_wait + 2 × retry_timeout is ${duration(needed * 1_000)}, more than ttl ${duration(of('ttl') * 1_000)}: a leader that is slow to reach etcd once is demoted.`,
+          `loop_wait + 2 × retry_timeout is ${duration(needed * 1_000)}, more than ttl ${duration(timing('ttl') * 1_000)}: a leader that is slow to reach etcd once is demoted.`,
         ]
       : []),
-    ...(of(name) < least[name] ? [`Patroni goes on with ${least[name]}: it takes no ${name} under that.`] : []),
+    ...(timing(name) < minTimings[name]
+      ? [`Patroni goes on with ${minTimings[name]}: it takes no ${name} under that.`]
+      : []),
   ];
 }

@@ -2,7 +2,7 @@ import type { Access } from '../../../engine/types.ts';
 import { readSyncNodeCount, setSyncNodeCount, syncNodeCount } from './sync.ts';
 
 /** A journal undo step that restores the Patroni setting that a profile change modifies temporarily. */
-export type PatroniSettle = {
+export type PatroniConfigUndo = {
   readonly op: 'patroni-settle';
   readonly name: string;
   /** The previous value, as a body for PATCH /config; null if it was not set. */
@@ -10,7 +10,7 @@ export type PatroniSettle = {
 };
 
 /** Creates an undo step from the current value. @throws StackError if no member answers */
-export async function patroniSettleFor(access: readonly Access[]): Promise<PatroniSettle> {
+export async function createPatroniConfigUndo(access: readonly Access[]): Promise<PatroniConfigUndo> {
   return {
     op: 'patroni-settle',
     name: syncNodeCount,
@@ -22,10 +22,13 @@ export async function patroniSettleFor(access: readonly Access[]): Promise<Patro
  * Restores the setting after an interrupted profile change. Idempotent. Resolves with a message, or null if the value
  * already appeared to be correct. @throws StackError if no member answers
  */
-export async function settlePatroni({ patch }: PatroniSettle, access: readonly Access[]): Promise<string | null> {
+export async function undoPatroniConfigChange(
+  { patch }: PatroniConfigUndo,
+  access: readonly Access[],
+): Promise<string | null> {
   const wanted = patch.synchronous_node_count;
-  const seemed = await readSyncNodeCount(access);
+  const reported = await readSyncNodeCount(access);
   // Always write: a member reports the value from its last HA cycle, which may predate the change.
   await setSyncNodeCount(access, null, wanted);
-  return seemed === wanted ? null : `${syncNodeCount} is ${wanted ?? 'unset'} again`;
+  return reported === wanted ? null : `${syncNodeCount} is ${wanted ?? 'unset'} again`;
 }

@@ -1,13 +1,13 @@
 import { list, roleName } from '../../../base/format.ts';
 import { handOver } from '../../kit/actions/hand-over.ts';
-import { untilSettled, untilWell } from '../../kit/actions/health.ts';
+import { untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
 import { memberTarget } from '../../kit/actions/targets.ts';
-import { previewOf, refusal } from '../../kit/preview.ts';
-import type { Action, Seen } from '../../kit/types.ts';
-import { patroniLeadership, streamsAsBefore } from '../leadership.ts';
-import { patroniLiteral } from './rest.ts';
+import { previewOf, refusedPreview } from '../../kit/preview.ts';
+import type { Action, StackState } from '../../kit/types.ts';
+import { isReplicationRestored, patroniLeadership } from '../leadership.ts';
+import { formatPatroniRequest } from './rest.ts';
 
-export const patroniSwitch: Action = {
+export const patroniSwitchoverAction: Action = {
   id: 'patroni.switchover',
   label: 'Switch over',
   does: 'Hands leadership to another member, chosen by you; nothing is lost.',
@@ -23,32 +23,32 @@ export const patroniSwitch: Action = {
   async preview({ seen }) {
     const leader = seen.report.patroni?.leader ?? null;
     const candidates = patroniLeadership.heirs(seen, []);
-    if (leader === null || candidates.length === 0) return refusal('nobody is there to take over');
-    const others = notSync(candidates, seen);
+    if (leader === null || candidates.length === 0) return refusedPreview('nobody is there to take over');
+    const others = ineligibleReplicas(candidates, seen);
     return previewOf({
       effects: [
         `${leader} hands over: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
         ...(others.length === 0 ? [] : [`${list(others)}: not a sync standby, so Patroni would refuse to promote it.`]),
       ],
-      literal: candidates.map((candidate) => patroniLiteral('POST', '/switchover', { leader, candidate })),
+      literal: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
       choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, seen))})` })),
     });
   },
   async run(running) {
     const { choice, seen, means } = running;
-    const old = (means.seen() ?? seen).report.patroni?.leader ?? null;
+    const oldLeader = (means.seen() ?? seen).report.patroni?.leader ?? null;
     const since = Date.now();
     await handOver(running, patroniLeadership, { to: choice });
-    if (old !== null) await untilWell(running, memberTarget('patroni', old, seen), since);
-    await untilSettled(running, 'patroni', { before: seen, since, settled: streamsAsBefore });
-    return `${choice} leads instead of ${old}, which follows it`;
+    if (oldLeader !== null) await waitUntilHealthy(running, memberTarget('patroni', oldLeader, seen), since);
+    await untilSettled(running, 'patroni', { before: seen, since, settled: isReplicationRestored });
+    return `${choice} leads instead of ${oldLeader}, which follows it`;
   },
 };
 
-const roleOf = (name: string, { report }: Seen): string | null =>
+const roleOf = (name: string, { report }: StackState): string | null =>
   report.patroni?.members.find((row) => row.name === name)?.role ?? null;
 
-const notSync = (candidates: readonly string[], { report }: Seen): readonly string[] =>
+const ineligibleReplicas = (candidates: readonly string[], { report }: StackState): readonly string[] =>
   (report.patroni?.members ?? [])
     .filter(({ name, state }) => state === 'streaming' && !candidates.includes(name) && name !== report.patroni?.leader)
     .map(({ name }) => name);

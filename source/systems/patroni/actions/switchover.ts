@@ -1,21 +1,21 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import { memberAt } from '../../../base/members.ts';
-import type { PatroniClaim } from '../../../base/usage.ts';
+import type { PatroniProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
-import { namedIn, parseCluster, parsePatroni } from '../ask/probe.ts';
-import { isSync } from '../rows.ts';
+import { findNameInCluster, parseCluster, parsePatroni } from '../ask/probe.ts';
+import { isSyncRole } from '../rows.ts';
 import { withPatroni } from './rest.ts';
 
 /** Patroni waits up to 2 × max(10, loop_wait) s for the result before it responds (patroni/api.py, poll_failover_result). */
-const patienceMs = 30_000;
-const lookDeadlineMs = 1_500;
+const requestTimeoutMs = 30_000;
+const statusTimeoutMs = 1_500;
 /** How long to keep checking after Patroni responds "status unknown", because the switchover may still complete. */
-const lateMs = 10_000;
+const lateResultTimeoutMs = 10_000;
 
-type Ask = {
+type SwitchoverRequest = {
   readonly access: readonly Access[];
   /** The candidate's member name. null selects the sync standby or, with asynchronous replication, lets Patroni choose. */
   readonly candidate: string | null;
@@ -25,10 +25,14 @@ type Ask = {
  * Requests a switchover and resolves with Patroni's message when it is done. In synchronous mode Patroni accepts only
  * the sync standby. @throws StackError `rejected`, `unauthorized` or `timeout`, with Patroni's message
  */
-export async function switchOverPatroni({ access, leader, candidate }: Ask & { leader: string }): Promise<string> {
-  const nodes = await look(access);
-  const from = ownName(nodes, leader);
-  const to = candidate === null ? syncStandby(nodes) : ownName(nodes, candidate);
+export async function switchOverPatroni({
+  access,
+  leader,
+  candidate,
+}: SwitchoverRequest & { leader: string }): Promise<string> {
+  const nodes = await fetchNodeStatuses(access);
+  const from = patroniNameOf(nodes, leader);
+  const to = candidate === null ? syncStandby(nodes) : patroniNameOf(nodes, candidate);
   return send(nodes, leader, '/switchover', { leader: from, ...(to === null ? {} : { candidate: to }) });
 }
 
@@ -36,16 +40,16 @@ export async function switchOverPatroni({ access, leader, candidate }: Ask & { l
  * Requests a switchover and retries once if Patroni abandons it. That happens when the candidate responds too late to
  * the leader's status check (patroni/ha.py, is_failover_possible).
  */
-export async function insistOnSwitchover(
-  ask: Ask & { readonly leader: string },
-  say: (text: string) => void,
+export async function switchOverWithRetry(
+  request: SwitchoverRequest & { readonly leader: string },
+  log: (text: string) => void,
 ): Promise<string> {
   try {
-    return await switchOverPatroni(ask);
+    return await switchOverPatroni(request);
   } catch (error) {
     if (!(error instanceof StackError) || !/HTTP 503, Switchover failed/.test(error.message)) throw error;
-    say('Patroni gave the switchover up: asked once more');
-    return switchOverPatroni(ask);
+    log('Patroni gave the switchover up: asked once more');
+    return switchOverPatroni(request);
   }
 }
 
@@ -53,35 +57,41 @@ export async function insistOnSwitchover(
  * Asks Patroni to promote the candidate, even if there is no leader. While a healthy leader could switch over instead,
  * Patroni refuses unless the candidate is equally suitable. @throws StackError like `switchOverPatroni`
  */
-export async function failOverPatroni({ access, candidate }: Ask & { candidate: string }): Promise<string> {
-  const nodes = await look(access);
+export async function failOverPatroni({
+  access,
+  candidate,
+}: SwitchoverRequest & { candidate: string }): Promise<string> {
+  const nodes = await fetchNodeStatuses(access);
   const leader = nodes.find(({ claim }) => claim !== null && isLeader(claim))?.access.member.name ?? candidate;
-  return send(nodes, leader, '/failover', { candidate: ownName(nodes, candidate) });
+  return send(nodes, leader, '/failover', { candidate: patroniNameOf(nodes, candidate) });
 }
 
-type Node = { readonly access: Access; readonly claim: PatroniClaim | null };
+type PatroniNodeStatus = { readonly access: Access; readonly claim: PatroniProbeResult | null };
 
 /** Fetches each member's status and its view of the cluster. `claim` is null for a member that does not answer. */
-function look(access: readonly Access[]): Promise<readonly Node[]> {
+function fetchNodeStatuses(access: readonly Access[]): Promise<readonly PatroniNodeStatus[]> {
   const members = access.filter(({ member, endpoint }) => member.system === 'patroni' && endpoint !== null);
   return Promise.all(
-    members.map(async (way) => ({
-      access: way,
-      claim: await withPatroni(way, async (client) => {
-        const signal = AbortSignal.timeout(lookDeadlineMs);
-        const [own, told] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
-        const [claim, cluster] = [parsePatroni(own.body), parseCluster(told.body)];
-        return { ...claim, name: claim.name || namedIn(cluster, way.member), cluster };
+    members.map(async (memberAccess) => ({
+      access: memberAccess,
+      claim: await withPatroni(memberAccess, async (client) => {
+        const signal = AbortSignal.timeout(statusTimeoutMs);
+        const [own, clusterResponse] = await Promise.all([
+          client.get('/patroni', signal),
+          client.get('/cluster', signal),
+        ]);
+        const [claim, cluster] = [parsePatroni(own.body), parseCluster(clusterResponse.body)];
+        return { ...claim, name: claim.name || findNameInCluster(cluster, memberAccess.member), cluster };
       }).catch(() => null),
     })),
   );
 }
 
-const isLeader = ({ role }: PatroniClaim): boolean =>
+const isLeader = ({ role }: PatroniProbeResult): boolean =>
   role === 'primary' || role === 'master' || role === 'standby_leader';
 
 /** Returns Patroni's name for a member, which may differ from the container's name. */
-function ownName(nodes: readonly Node[], name: string): string {
+function patroniNameOf(nodes: readonly PatroniNodeStatus[], name: string): string {
   const node = nodes.find(({ access }) => access.member.name === name);
   if (node?.claim?.name) return node.claim.name;
   const member = node?.access.member;
@@ -89,39 +99,39 @@ function ownName(nodes: readonly Node[], name: string): string {
   return rows.find((row) => member !== undefined && memberAt([member], row.name) !== null)?.name ?? name;
 }
 
-function syncStandby(nodes: readonly Node[]): string | null {
+function syncStandby(nodes: readonly PatroniNodeStatus[]): string | null {
   const rows = nodes.flatMap(({ claim }) => claim?.cluster?.members ?? []);
-  return rows.find(({ role }) => isSync(role))?.name ?? null;
+  return rows.find(({ role }) => isSyncRole(role))?.name ?? null;
 }
 
 /** Sends the request once: to the leader if it has just answered, and otherwise to another member that has. */
-async function send(nodes: readonly Node[], leader: string, path: string, body: object): Promise<string> {
+async function send(nodes: readonly PatroniNodeStatus[], leader: string, path: string, body: object): Promise<string> {
   const answering = nodes.filter(({ claim }) => claim !== null);
   const node = answering.find(({ access }) => access.member.name === leader) ?? answering[0];
   if (node === undefined) throw new StackError('unreachable', 'no Patroni member answers');
   const subject = subjectOf(node.access.member.name, node.access.endpoint);
   const before = leaderIn(nodes);
-  const patience = AbortSignal.timeout(patienceMs);
-  const { status, text } = await withPatroni(node.access, (client) => client.postForText(path, body, patience)).catch(
+  const timeout = AbortSignal.timeout(requestTimeoutMs);
+  const { status, text } = await withPatroni(node.access, (client) => client.postForText(path, body, timeout)).catch(
     (error: unknown) => {
-      if (patience.aborted) throw failure('timeout', subject, error);
+      if (timeout.aborted) throw failure('timeout', subject, error);
       throw socketFailure(subject, error);
     },
   );
   if (status === 200) return text.trim();
-  if (status === 503 && /unknown/.test(text) && (await changed(node.access, before))) return text.trim();
-  const words = text.startsWith('<') ? '' : `, ${text}`; // omit Python's HTML error page for malformed requests
-  throw failure('rejected', subject, undefined, `HTTP ${status}${words}`);
+  if (status === 503 && /unknown/.test(text) && (await waitForLeaderChange(node.access, before))) return text.trim();
+  const detail = text.startsWith('<') ? '' : `, ${text}`; // omit Python's HTML error page for malformed requests
+  throw failure('rejected', subject, undefined, `HTTP ${status}${detail}`);
 }
 
-const leaderIn = (nodes: readonly Node[]): string | null =>
+const leaderIn = (nodes: readonly PatroniNodeStatus[]): string | null =>
   nodes.find(({ claim }) => claim !== null && isLeader(claim))?.claim?.name ?? null;
 
 /** Polls the member's view of the cluster. Returns true if a new leader appears before the timeout. */
-async function changed(access: Access, before: string | null): Promise<boolean> {
-  const deadline = performance.now() + lateMs;
+async function waitForLeaderChange(access: Access, before: string | null): Promise<boolean> {
+  const deadline = performance.now() + lateResultTimeoutMs;
   while (performance.now() < deadline) {
-    const [node] = await look([access]);
+    const [node] = await fetchNodeStatuses([access]);
     const leader = node?.claim?.cluster?.members.find(({ role }) => role === 'leader')?.name ?? null;
     if (leader !== null && leader !== before) return true;
     await sleep(500);

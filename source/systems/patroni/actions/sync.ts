@@ -1,21 +1,21 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import type { Fields } from '../../kit/fields.ts';
-import { until } from '../../kit/until.ts';
-import { namedIn, parseCluster, parsePatroni } from '../ask/probe.ts';
-import { isSync } from '../rows.ts';
-import { changePatroni, patroniWay, patroniWays, readPatroni } from './rest.ts';
+import { pollUntil } from '../../kit/until.ts';
+import { findNameInCluster, parseCluster, parsePatroni } from '../ask/probe.ts';
+import { isSyncRole } from '../rows.ts';
+import { changePatroni, patroniConnections, patroniConnectionTo, readPatroni } from './rest.ts';
 
 /** The setting for how many streaming standbys must confirm a commit. Defaults to 1 (replication_modes.rst). */
 export const syncNodeCount = 'synchronous_node_count';
 
-const changeDeadlineMs = 5_000;
+const changeTimeoutMs = 5_000;
 /** Allows for two HA cycles: Patroni first reconfigures Postgres, then updates `/sync` once commits wait for the standby. */
-const syncDeadlineMs = 30_000;
+const syncTimeoutMs = 30_000;
 
 /** Reads `synchronous_node_count` and `synchronous_mode_strict`. @throws StackError if no member answers */
 export async function readSyncSettings(access: readonly Access[]): Promise<Fields> {
-  const config = await fromAnybody(access, (way) => readPatroni(way, '/config'));
+  const config = await tryEachMember(access, (connection) => readPatroni(connection, '/config'));
   return { [syncNodeCount]: config[syncNodeCount], synchronous_mode_strict: config.synchronous_mode_strict };
 }
 
@@ -32,9 +32,10 @@ export async function setSyncNodeCount(
   count: number | null,
 ): Promise<void> {
   const body = { [syncNodeCount]: count };
-  const patch = (way: Access) => changePatroni(way, { method: 'PATCH', path: '/config', body }, changeDeadlineMs);
+  const patch = (connection: Access) =>
+    changePatroni(connection, { method: 'PATCH', path: '/config', body }, changeTimeoutMs);
   // Patroni answers with the configuration that it has written to the DCS (patroni/api.py, do_PATCH_config).
-  const answer = await fromAnybody(access, patch, { first: leader });
+  const answer = await tryEachMember(access, patch, { first: leader });
   const [, written = null] = new RegExp(`"${syncNodeCount}":\\s*(\\d+)`).exec(answer) ?? [];
   if (written !== (count?.toString() ?? null)) {
     throw new StackError(
@@ -45,37 +46,39 @@ export async function setSyncNodeCount(
 }
 
 /** Waits until the candidate is a sync standby and can therefore be switched over to. @throws StackError `timeout` */
-export async function awaitSync(
+export async function waitForSyncStandby(
   access: readonly Access[],
   { leader, candidate }: { readonly leader: string; readonly candidate: string },
   signal: AbortSignal,
 ): Promise<void> {
-  const way = patroniWay(access, candidate);
+  const connection = patroniConnectionTo(access, candidate);
   let name = '';
-  const confirms = async (): Promise<true | null> => {
+  const checkIsSync = async (): Promise<true | null> => {
     signal.throwIfAborted();
-    const cluster = parseCluster(await readPatroni(patroniWay(access, leader), '/cluster'));
-    name ||= parsePatroni(await readPatroni(way, '/patroni'), candidate).name || namedIn(cluster, way.member);
+    const cluster = parseCluster(await readPatroni(patroniConnectionTo(access, leader), '/cluster'));
+    name ||=
+      parsePatroni(await readPatroni(connection, '/patroni'), candidate).name ||
+      findNameInCluster(cluster, connection.member);
     const role = cluster?.members.find((member) => member.name === name)?.role;
-    return isSync(role) ? true : null;
+    return isSyncRole(role) ? true : null;
   };
-  await until(confirms, { everyMs: 200, deadlineMs: syncDeadlineMs, what: `commits wait for ${candidate}` });
+  await pollUntil(checkIsSync, { everyMs: 200, deadlineMs: syncTimeoutMs, what: `commits wait for ${candidate}` });
 }
 
 /** Returns the first successful response. Tries each member twice, because a concurrent change causes HTTP 409. */
-async function fromAnybody<T>(
+async function tryEachMember<T>(
   access: readonly Access[],
-  ask: (way: Access) => Promise<T>,
+  request: (connection: Access) => Promise<T>,
   { first = null }: { readonly first?: string | null } = {},
 ): Promise<T> {
-  let last: unknown;
-  for (const way of [...patroniWays(access, first), ...patroniWays(access, first)]) {
+  let lastError: unknown;
+  for (const connection of [...patroniConnections(access, first), ...patroniConnections(access, first)]) {
     try {
-      return await ask(way);
+      return await request(connection);
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
-      last = error;
+      lastError = error;
     }
   }
-  throw last;
+  throw lastError;
 }

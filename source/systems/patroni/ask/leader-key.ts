@@ -1,7 +1,7 @@
 import { countdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
-import { base64, type EtcdGateway, fromBase64, openEtcdGateway, withPrefix } from '../../etcd/ask/gateway.ts';
+import { base64, type EtcdGateway, etcdPrefixRange, fromBase64, openEtcdGateway } from '../../etcd/ask/gateway.ts';
 import { type Fields, fieldsOf, listOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 
@@ -25,20 +25,20 @@ const gatewaysOf = (access: readonly Access[]): readonly EtcdGateway[] =>
  * Returns the time left on the leader key's lease in ms, or null if no etcd member reports it within 500 ms. etcd
  * rounds down to whole seconds, so up to 1000 ms more may be left.
  */
-export async function leaseLeft(access: readonly Access[]): Promise<number | null> {
+export async function readLeaderLeaseMs(access: readonly Access[]): Promise<number | null> {
   const gateways = gatewaysOf(access);
-  const patience = 500;
+  const timeoutMs = 500;
   const close = () => {
     for (const gateway of gateways) gateway.close();
   };
-  const stop = countdown(patience, close);
+  const stop = countdown(timeoutMs, close);
   try {
-    const scope = await scopeOf(access, patience);
+    const scope = await fetchPatroniScope(access, timeoutMs);
     return await Promise.any(
       gateways.map(async (gateway) => {
-        const { lease } = await readLeaderKey(gateway, scope, patience);
+        const { lease } = await readLeaderKey(gateway, scope, timeoutMs);
         if (lease === null) throw new StackError('rejected', `${gateway.subject} knows no lease of a leader`);
-        const answer = await gateway.call('/v3/lease/timetolive', { ID: lease }, patience);
+        const answer = await gateway.call('/v3/lease/timetolive', { ID: lease }, timeoutMs);
         const seconds = numberOrNull(answer.TTL);
         // etcd omits a zero TTL from the JSON, and reports -1 for an expired lease.
         if (seconds !== null && seconds < 0) throw new StackError('rejected', `${gateway.subject}: the lease is over`);
@@ -54,13 +54,13 @@ export async function leaseLeft(access: readonly Access[]): Promise<number | nul
 }
 
 /** Fetches Patroni's scope (cluster name) from any member. @throws StackError if none reports it within the timeout */
-export async function scopeOf(access: readonly Access[], deadlineMs: number): Promise<string> {
+export async function fetchPatroniScope(access: readonly Access[], timeoutMs: number): Promise<string> {
   const members = access.filter(({ member }) => member.system === 'patroni');
-  const asked = members.map(async ({ endpoint, tls, member }) => {
+  const requests = members.map(async ({ endpoint, tls, member }) => {
     if (endpoint === null) throw new StackError('unreachable', `no way to ${member.name}`);
     const client = openJsonClient(endpoint, tls, member.name);
     try {
-      const { body } = await client.get('/patroni', AbortSignal.timeout(deadlineMs));
+      const { body } = await client.get('/patroni', AbortSignal.timeout(timeoutMs));
       const scope = textOf(fieldsOf(fieldsOf(body).patroni).scope);
       if (scope === '') throw new StackError('garbage', `${member.name} tells no scope`);
       return scope;
@@ -68,18 +68,18 @@ export async function scopeOf(access: readonly Access[], deadlineMs: number): Pr
       client.close();
     }
   });
-  return Promise.any(asked).catch(() => {
+  return Promise.any(requests).catch(() => {
     throw new StackError('unreachable', 'no Patroni member tells its scope');
   });
 }
 
 /** Reads the leader key under Patroni's default prefix, and searches for the prefix if it is not there. @throws StackError */
-export async function readLeaderKey(gateway: EtcdGateway, scope: string, deadlineMs: number): Promise<LeaderKey> {
-  const read = (at: string) => gateway.call('/v3/kv/range', { key: base64(`${at}leader`) }, deadlineMs);
+export async function readLeaderKey(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<LeaderKey> {
+  const read = (at: string) => gateway.call('/v3/kv/range', { key: base64(`${at}leader`) }, timeoutMs);
   let prefix = `/service/${scope}/`;
   let answer = await read(prefix);
   if (listOf(answer.kvs).length === 0) {
-    prefix = await findPrefix(gateway, scope, deadlineMs);
+    prefix = await findPrefix(gateway, scope, timeoutMs);
     answer = await read(prefix);
   }
   const kv = fieldsOf(listOf(answer.kvs)[0]);
@@ -89,21 +89,21 @@ export async function readLeaderKey(gateway: EtcdGateway, scope: string, deadlin
     leader: fromBase64(kv.value) || null,
     lease: lease === '' || lease === '0' ? null : lease,
     revision: textOf(fieldsOf(answer.header).revision),
-    cluster: clusterOf(answer),
+    cluster: etcdClusterIdOf(answer),
   };
 }
 
 /** Returns the decimal id of the etcd cluster that sent the response. */
-export const clusterOf = (answer: Fields): string => textOf(fieldsOf(answer.header).cluster_id);
+export const etcdClusterIdOf = (answer: Fields): string => textOf(fieldsOf(answer.header).cluster_id);
 
 /**
  * Scans all keys for `/scope/initialize`, which exists even while there is no leader. The scan is paginated, because a
  * shared etcd may hold very many keys. `deadlineMs` applies to each page.
  */
-async function findPrefix(gateway: EtcdGateway, scope: string, deadlineMs: number): Promise<string> {
-  const range = { ...withPrefix('/'), keys_only: true, limit: '1000' };
+async function findPrefix(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<string> {
+  const range = { ...etcdPrefixRange('/'), keys_only: true, limit: '1000' };
   for (;;) {
-    const answer = await gateway.call('/v3/kv/range', range, deadlineMs);
+    const answer = await gateway.call('/v3/kv/range', range, timeoutMs);
     const keys = listOf(answer.kvs).map((kv) => textOf(fieldsOf(kv).key));
     const found = keys.map(fromBase64).find((key) => key.endsWith(`/${scope}/initialize`));
     if (found !== undefined) return found.slice(0, -'initialize'.length);

@@ -1,8 +1,8 @@
 import type { Access } from '../../../engine/types.ts';
-import { fromBase64, openEtcdGateway, withPrefix } from '../../etcd/ask/gateway.ts';
+import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../etcd/ask/gateway.ts';
 import { fieldsOf, listOf, textOf } from '../../kit/fields.ts';
 
-const deadlineMs = 500;
+const timeoutMs = 500;
 
 /** A member's key in etcd (patroni/ha.py, touch_member). URLs: `http://db1:8008/patroni`, `postgres://db1:5432/postgres`. */
 export type MemberKey = {
@@ -15,24 +15,24 @@ export type MemberKey = {
 };
 
 /** A serializable read is served locally and needs no quorum. */
-const range = { ...withPrefix('/service/'), serializable: true };
+const range = { ...etcdPrefixRange('/service/'), serializable: true };
 
 /** Reads the members of all Patroni clusters under the default namespace. Returns an empty array if no etcd answers. */
 export async function readMemberKeys(access: readonly Access[]): Promise<readonly MemberKey[]> {
-  const ways = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-  const asked = ways.map(async (way) => {
-    const gateway = openEtcdGateway(way);
+  const connections = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
+  const requests = connections.map(async (connection) => {
+    const gateway = openEtcdGateway(connection);
     try {
-      return listOf((await gateway.call('/v3/kv/range', range, deadlineMs)).kvs).map(fieldsOf);
+      return listOf((await gateway.call('/v3/kv/range', range, timeoutMs)).kvs).map(fieldsOf);
     } finally {
       gateway.close();
     }
   });
-  const keys = await Promise.any(asked).catch(() => []);
+  const keys = await Promise.any(requests).catch(() => []);
   return keys.flatMap(({ key, value }) => {
     const [, scope, group = null, name] = memberKey.exec(fromBase64(key)) ?? [];
     if (scope === undefined || name === undefined) return [];
-    return parseMember(fromBase64(value)).map((places) => ({ scope, group, name, ...places }));
+    return parseMember(fromBase64(value)).map((urls) => ({ scope, group, name, ...urls }));
   });
 }
 
@@ -40,13 +40,13 @@ export async function readMemberKeys(access: readonly Access[]): Promise<readonl
 const memberKey = /^\/service\/([^/]+)(?:\/(\d+))?\/members\/([^/]+)$/;
 
 function parseMember(text: string): readonly Pick<MemberKey, 'api' | 'postgres'>[] {
-  let told: unknown = null;
+  let parsed: unknown = null;
   try {
-    told = JSON.parse(text);
+    parsed = JSON.parse(text);
   } catch {
     return []; // another application's key that matches the pattern
   }
-  const { api_url, conn_url } = fieldsOf(told);
+  const { api_url, conn_url } = fieldsOf(parsed);
   const api = URL.parse(textOf(api_url));
   return api === null ? [] : [{ api, postgres: URL.parse(textOf(conn_url)) }];
 }

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
 import { Client } from 'pg';
 import type { StackError } from '../../../base/errors.ts';
-import { noneFound } from '../../../base/presence.ts';
+import { passwordNotFoundText } from '../../../base/presence.ts';
 import type { SslMode } from '../../../base/ssl-modes.ts';
 import type { Access, Endpoint, Tls } from '../../../engine/types.ts';
-import type { Connection } from '../../kit/connection.ts';
-import { codeOf, failure, messageOf, withoutPassword } from '../../kit/failures.ts';
-import { openSocket } from './postgres-socket.ts';
+import type { ProbeConnection } from '../../kit/connection.ts';
+import { codeOf, failure, messageOf, missingPasswordError } from '../../kit/failures.ts';
+import { openPostgresSocket } from './postgres-socket.ts';
 
-export type PostgresClient = Connection & {
+export type PostgresClient = ProbeConnection & {
   /** Connects on the first call. */
   ready(): Promise<unknown>;
   /** Runs one statement. A named statement is prepared only once. Rejects with pg's error, whose `code` is the SQLSTATE. */
@@ -22,18 +22,18 @@ export type PostgresClient = Connection & {
   onEnd(listener: () => void): void;
 };
 
-type Way = Pick<NonNullable<Access['postgres']>, 'credentials' | 'database' | 'pooled' | 'certificate'>;
+type PostgresLogin = Pick<NonNullable<Access['postgres']>, 'credentials' | 'database' | 'pooled' | 'certificate'>;
 
 /** Opens one Postgres connection. `close` destroys its sockets at once. Behind a pooler, statements are not prepared. */
-export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient {
-  const { pooled = false, certificate = true } = way;
+export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): PostgresClient {
+  const { pooled = false, certificate = true } = login;
   // Manage the sockets here, because pg cannot close a connection immediately and cannot treat TLS as optional.
   const sockets: Socket[] = [];
-  const warned: ((text: string) => void)[] = [];
-  const toEnd: (() => void)[] = [];
+  const warningListeners: ((text: string) => void)[] = [];
+  const endListeners: (() => void)[] = [];
   let ended = false;
   let closed = false;
-  const hold = (socket: Socket) => {
+  const trackSocket = (socket: Socket) => {
     // Ignore errors between queries. The next query detects that the connection is closed.
     socket.on('error', () => undefined);
     sockets.push(socket);
@@ -41,29 +41,29 @@ export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient
   };
 
   async function open(tls: Tls): Promise<Client> {
-    const client = newClient(way, await openSocket(endpoint, tls, hold));
+    const client = newClient(login, await openPostgresSocket(endpoint, tls, trackSocket));
     client.on('error', () => undefined);
     client.on('notice', ({ code, message }) => {
       // Filter by code, because the severity is localised. Informational notices have the success code 00000.
-      if (code !== '00000') for (const listener of warned) listener(message ?? 'a warning');
+      if (code !== '00000') for (const listener of warningListeners) listener(message ?? 'a warning');
     });
     await client.connect();
     client.once('end', () => {
       ended = true;
-      for (const listener of toEnd) listener();
+      for (const listener of endListeners) listener();
     });
     return client;
   }
 
   let connected: Promise<Client> | null = null;
   const mode = endpoint.ssl?.mode ?? 'prefer';
-  const enter = (tls: Tls): Promise<Client> =>
+  const openWithFallback = (tls: Tls): Promise<Client> =>
     open(tls).catch((error: unknown) => {
       const next = closed ? null : tlsFallback(mode, tls, certificate, error);
       if (next === null) throw error;
-      return enter(next);
+      return openWithFallback(next);
     });
-  const ready = () => (connected ??= enter(mode === 'disable' || mode === 'allow' ? false : certificate));
+  const ready = () => (connected ??= openWithFallback(mode === 'disable' || mode === 'allow' ? false : certificate));
   return {
     ready,
     async query<Row>(
@@ -75,8 +75,8 @@ export function openPostgresClient(endpoint: Endpoint, way: Way): PostgresClient
       const { rows } = await (await ready()).query({ ...config, values: [...values] });
       return rows as Row[];
     },
-    onWarning: (listener) => void warned.push(listener),
-    onEnd: (listener) => void toEnd.push(listener),
+    onWarning: (listener) => void warningListeners.push(listener),
+    onEnd: (listener) => void endListeners.push(listener),
     isDead: () => ended,
     close() {
       closed = true;
@@ -95,12 +95,12 @@ function tlsFallback(mode: SslMode, tried: Tls, best: Tls, error: unknown): Tls 
   return mode === 'prefer' && codeOf(error) === '28000' && /SSL (on|encryption)$/.test(messageOf(error)) ? false : null;
 }
 
-function newClient({ credentials: { username, password }, database, pooled }: Way, socket: Socket): Client {
+function newClient({ credentials: { username, password }, database, pooled }: PostgresLogin, socket: Socket): Client {
   return new Client({
     user: username ?? 'postgres',
     // A function, so that pg never looks for a password in the environment or in ~/.pgpass.
     password: () => {
-      if (password === null) throw new Error(noneFound);
+      if (password === null) throw new Error(passwordNotFoundText);
       return password;
     },
     database,
@@ -123,10 +123,10 @@ function alreadyConnected(socket: Socket): Socket {
 }
 
 /** Maps SQLSTATE classes (PostgreSQL manual, appendix A) and pg's own password errors to a StackError. */
-export function explainPostgres(error: unknown, subject: string): StackError | null {
+export function classifyPostgresError(error: unknown, subject: string): StackError | null {
   const code = codeOf(error);
   const text = messageOf(error);
-  if (text === noneFound) return withoutPassword(subject, error);
+  if (text === passwordNotFoundText) return missingPasswordError(subject, error);
   if (/^28/.test(code) || /SASL|password/i.test(text)) return failure('unauthorized', subject, error, text);
   if (/^[0-9A-Z]{5}$/.test(code) && /\d/.test(code)) return failure('rejected', subject, error, text);
   if (/terminated|not queryable|Client was closed/i.test(text)) return failure('closed', subject, error);

@@ -1,21 +1,21 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
-import type { Caller, Holder, PostgresClaim } from '../../../base/usage.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
+import type { BlockingSession, PostgresCaller, PostgresProbeResult } from '../../../base/usage.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
 import { type Fields, fieldsOf, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
 import type { PostgresClient } from './postgres-client.ts';
-import { holdsVacuum, type PostgresRow } from './postgres-query.ts';
+import { blocksVacuumSql, type PostgresRow } from './postgres-query.ts';
 
-type Held = NonNullable<PostgresClaim['held']>;
+type SessionBlockers = NonNullable<PostgresProbeResult['held']>;
 
 /** Shorter waits are normal under load and are not investigated. */
-const lockedMs = 8_000;
-const unconfirmedMs = 3_000;
-const oldMs = 900_000;
+const lockWaitThresholdMs = 8_000;
+const syncWaitThresholdMs = 3_000;
+const oldTransactionThresholdMs = 900_000;
 /** Fraction of the connections available to ordinary roles at which the server counts as nearly full. */
-const crowdedShare = 0.9;
+const nearlyFullRatio = 0.9;
 /** Delay before rechecking, so that a brief wait for the standby after a long statement, or a connection burst, can pass. */
-const secondLookMs = 200;
+const recheckDelayMs = 200;
 
 /** Measures waits from `waitstart` (PostgreSQL 14+), else from the query start. The root blocker is not itself waiting. */
 const lockQuery = `
@@ -31,12 +31,12 @@ select count(*)::int as sessions, max(ms)::float8 as ms, (
   order by xact_start limit 1) as by
 from waiting`;
 
-const oldQuery = `select pid, application_name as application, host(client_addr) as address, state,
+const oldestTransactionQuery = `select pid, application_name as application, host(client_addr) as address, state,
     extract(epoch from clock_timestamp() - xact_start)::float8 * 1000 as ms
-  from pg_stat_activity where ${holdsVacuum} order by xact_start limit 1`;
+  from pg_stat_activity where ${blocksVacuumSql} order by xact_start limit 1`;
 
-const againQuery = `select count(*)::int as connections, count(*) filter (where wait_event = 'SyncRep'
-    and clock_timestamp() - query_start > interval '${unconfirmedMs} ms')::int as commits,
+const recheckQuery = `select count(*)::int as connections, count(*) filter (where wait_event = 'SyncRep'
+    and clock_timestamp() - query_start > interval '${syncWaitThresholdMs} ms')::int as commits,
     (select json_agg(most) from (
       select application_name as application, host(client_addr) as address, count(*) as connections from pg_stat_activity
       where backend_type = 'client backend' group by 1, 2 order by 3 desc, 1, 2 limit 3) as most) as by
@@ -46,41 +46,41 @@ const againQuery = `select count(*)::int as connections, count(*) filter (where 
  * Finds out what blocks sessions. Runs extra queries only if the status query shows a wait of several seconds or nearly
  * exhausted connections. Returns null on timeout, in which case the query still occupies the connection.
  */
-export async function whatHolds(
+export async function findSessionBlockers(
   client: Pick<PostgresClient, 'query'>,
   row: PostgresRow,
-  patienceMs: number,
-): Promise<Held | null> {
-  const until = performance.now() + patienceMs;
-  const ask = async (text: string): Promise<Fields | null> => {
-    const answer = await inTime(client.query(text), Math.max(10, until - performance.now()));
+  timeoutMs: number,
+): Promise<SessionBlockers | null> {
+  const deadline = performance.now() + timeoutMs;
+  const queryRow = async (text: string): Promise<Fields | null> => {
+    const answer = await nullOnTimeout(client.query(text), Math.max(10, deadline - performance.now()));
     return answer === null ? null : fieldsOf(answer[0]);
   };
-  const held: { -readonly [K in keyof Held]: Held[K] } = {};
-  if (numberOf(row.locked_ms) >= lockedMs) {
-    const answer = await ask(lockQuery);
+  const held: { -readonly [K in keyof SessionBlockers]: SessionBlockers[K] } = {};
+  if (numberOf(row.locked_ms) >= lockWaitThresholdMs) {
+    const answer = await queryRow(lockQuery);
     if (answer === null) return null;
     const { sessions, ms, by } = answer;
-    if (numberOf(ms) >= lockedMs)
+    if (numberOf(ms) >= lockWaitThresholdMs)
       held.locks = { sessions: numberOf(sessions), ms: numberOf(ms), by: isFields(by) ? holderOf(by) : null };
   }
-  if (numberOf(row.oldest_ms) >= oldMs) {
-    const answer = await ask(oldQuery);
+  if (numberOf(row.oldest_ms) >= oldTransactionThresholdMs) {
+    const answer = await queryRow(oldestTransactionQuery);
     if (answer === null) return null;
     if (answer.pid !== undefined) held.old = holderOf(answer);
   }
-  const usable = usableOf(row);
-  const unconfirmed = numberOf(row.unconfirmed_ms) >= unconfirmedMs;
+  const usable = usableConnectionsOf(row);
+  const unconfirmed = numberOf(row.unconfirmed_ms) >= syncWaitThresholdMs;
   // If connecting used most of the time, leave this check to the next poll.
-  const hasTime = until - performance.now() > 2 * secondLookMs;
-  if (hasTime && (unconfirmed || row.connections >= crowdedShare * usable)) {
-    await pause(secondLookMs);
-    const answer = await ask(againQuery);
+  const hasTime = deadline - performance.now() > 2 * recheckDelayMs;
+  if (hasTime && (unconfirmed || row.connections >= nearlyFullRatio * usable)) {
+    await pause(recheckDelayMs);
+    const answer = await queryRow(recheckQuery);
     if (answer === null) return null;
     if (unconfirmed && numberOf(answer.commits) > 0) held.syncMs = numberOf(row.unconfirmed_ms);
     const used = Math.min(row.connections, numberOf(answer.connections));
     if (used >= usable) held.full = true;
-    if (used >= crowdedShare * usable) {
+    if (used >= nearlyFullRatio * usable) {
       const by = listOf(answer.by).filter(isFields);
       held.crowded = {
         of: usable,
@@ -91,9 +91,9 @@ export async function whatHolds(
   return held;
 }
 
-async function inTime<T>(work: Promise<T>, deadlineMs: number): Promise<T | null> {
+async function nullOnTimeout<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
   try {
-    return await withinDeadline(work, deadlineMs, '');
+    return await withMemberTimeout(work, timeoutMs, '');
   } catch (error) {
     if (error instanceof StackError && error.kind === 'timeout') return null;
     throw error;
@@ -101,15 +101,15 @@ async function inTime<T>(work: Promise<T>, deadlineMs: number): Promise<T | null
 }
 
 /** Connections available to ordinary roles, excluding those reserved for superusers and pg_use_reserved_connections (16+). */
-const usableOf = ({ max_connections, reserved_connections }: PostgresRow): number =>
+const usableConnectionsOf = ({ max_connections, reserved_connections }: PostgresRow): number =>
   max_connections - numberOf(reserved_connections);
 
-const callerOf = ({ application, address }: Fields): Caller => ({
+const callerOf = ({ application, address }: Fields): PostgresCaller => ({
   application: textOf(application),
   ...(typeof address === 'string' ? { address } : {}),
 });
 
-const holderOf = (by: Fields): Holder => ({
+const holderOf = (by: Fields): BlockingSession => ({
   ...callerOf(by),
   pid: numberOf(by.pid),
   state: textOf(by.state),

@@ -1,4 +1,4 @@
-import type { PostgresClaim } from '../../../base/usage.ts';
+import type { PostgresProbeResult } from '../../../base/usage.ts';
 import { failure } from '../../kit/failures.ts';
 import {
   type Fields,
@@ -10,7 +10,7 @@ import {
   textOf,
   textOrNull,
 } from '../../kit/fields.ts';
-import { incompleteSetting } from '../actions/restore-names.ts';
+import { incompleteRestoreSetting } from '../actions/restore-names.ts';
 
 /** A row of the status query as pg returns it: float8 and int4 become numbers, and json is parsed. */
 export type PostgresRow = {
@@ -39,7 +39,7 @@ export type PostgresRow = {
 };
 
 /** SQL condition for a transaction that has written or holds a snapshot. Excludes pg_dump and VACUUM, which may run long. */
-export const holdsVacuum = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
+export const blocksVacuumSql = `backend_type = 'client backend' and coalesce(backend_xid, backend_xmin) is not null
   and application_name <> 'pg_dump' and lower(left(query, 6)) <> 'vacuum'`;
 
 /** For PostgreSQL 12–18. Lag is relative to this server's newest WAL: written on a primary, received on a standby. */
@@ -62,7 +62,7 @@ select pg_is_in_recovery() as in_recovery,
       from pg_replication_slots as slot where not active) as slot
     where lost or held > coalesce(most / 2, pg_size_bytes(current_setting('max_wal_size')))) as slots,
   (select json_agg(datname order by datname) from pg_db_role_setting join pg_database as db on db.oid = setdatabase
-    where setconfig::text like '%${incompleteSetting}=%' and datname !~ '^(template1$|paws_top_restore_)'
+    where setconfig::text like '%${incompleteRestoreSetting}=%' and datname !~ '^(template1$|paws_top_restore_)'
       and not pg_is_in_recovery()) as partly_restored,
   current_setting('max_connections')::int as max_connections,
   current_setting('synchronous_standby_names') as synchronous_standby_names,
@@ -78,7 +78,7 @@ from (select count(*) filter (where backend_type = 'client backend')::int as con
       filter (where backend_type = 'client backend' and wait_event_type = 'Lock'))::float8 * 1000 as locked_ms,
     extract(epoch from clock_timestamp() - min(query_start)
       filter (where backend_type = 'client backend' and wait_event = 'SyncRep'))::float8 * 1000 as unconfirmed_ms,
-    extract(epoch from clock_timestamp() - min(xact_start) filter (where ${holdsVacuum}))::float8 * 1000 as oldest_ms
+    extract(epoch from clock_timestamp() - min(xact_start) filter (where ${blocksVacuumSql}))::float8 * 1000 as oldest_ms
   from pg_stat_activity) as activity,
   (select sum(xact_commit + xact_rollback)::float8 as transactions,
     sum((to_jsonb(stat) ->> 'session_time')::float8) as session_ms
@@ -86,7 +86,7 @@ from (select count(*) filter (where backend_type = 'client backend')::int as con
 };
 
 /** An idle primary sends a message at least every half `wal_sender_timeout`, and a Patroni leader writes in each HA cycle. */
-const unheardMs = 5_000;
+const primarySilenceThresholdMs = 5_000;
 
 export const sizeQuery = 'select sum(pg_database_size(oid))::float8 as bytes from pg_database where datallowconn';
 
@@ -94,30 +94,32 @@ export const sizeQuery = 'select sum(pg_database_size(oid))::float8 as bytes fro
 export function parsePostgres(
   row: unknown,
   subject = 'Postgres',
-): { readonly counters: Counters; readonly value: PostgresClaim } {
-  const given = fieldsOf(row);
-  const connections = numberOrNull(given.connections) ?? 0;
-  const transactions = numberOrNull(given.transactions);
-  if (typeof given.in_recovery !== 'boolean' || transactions === null) {
+): { readonly counters: Counters; readonly value: PostgresProbeResult } {
+  const fields = fieldsOf(row);
+  const connections = numberOrNull(fields.connections) ?? 0;
+  const transactions = numberOrNull(fields.transactions);
+  if (typeof fields.in_recovery !== 'boolean' || transactions === null) {
     throw failure('garbage', subject, undefined, 'an answer without the columns asked for');
   }
   return {
-    counters: { transactions, sessionMs: numberOrNull(given.session_ms), connections },
+    counters: { transactions, sessionMs: numberOrNull(fields.session_ms), connections },
     value: {
-      inRecovery: given.in_recovery,
-      readOnly: given.read_only === true,
-      version: textOf(given.version).split(' ', 1)[0] ?? '',
+      inRecovery: fields.in_recovery,
+      readOnly: fields.read_only === true,
+      version: textOf(fields.version).split(' ', 1)[0] ?? '',
       tps: null,
       connections,
-      maxConnections: numberOrNull(given.max_connections) ?? 0,
-      waitingForSync: numberOrNull(given.waiting_for_sync) ?? 0,
+      maxConnections: numberOrNull(fields.max_connections) ?? 0,
+      waitingForSync: numberOrNull(fields.waiting_for_sync) ?? 0,
       sizeBytes: null,
-      synchronousStandbyNames: textOf(given.synchronous_standby_names),
-      synchronousCommit: textOf(given.synchronous_commit),
-      ...(numberOf(given.unheard_ms) > unheardMs ? { unheardMs: Math.round(numberOf(given.unheard_ms)) } : {}),
-      ...(isFilled(given.slots) ? { slots: given.slots.filter(isFields).map(parseSlot) } : {}),
-      ...(isFilled(given.partly_restored) ? { partlyRestored: given.partly_restored.map(textOf) } : {}),
-      replication: listOf(given.replication)
+      synchronousStandbyNames: textOf(fields.synchronous_standby_names),
+      synchronousCommit: textOf(fields.synchronous_commit),
+      ...(numberOf(fields.unheard_ms) > primarySilenceThresholdMs
+        ? { unheardMs: Math.round(numberOf(fields.unheard_ms)) }
+        : {}),
+      ...(isNonEmptyList(fields.slots) ? { slots: fields.slots.filter(isFields).map(parseSlot) } : {}),
+      ...(isNonEmptyList(fields.partly_restored) ? { partlyRestored: fields.partly_restored.map(textOf) } : {}),
+      replication: listOf(fields.replication)
         .filter(isFields)
         .map((stream) => ({
           name: textOf(stream.name),
@@ -131,9 +133,9 @@ export function parsePostgres(
   };
 }
 
-const isFilled = (value: unknown): value is readonly unknown[] => listOf(value).length > 0;
+const isNonEmptyList = (value: unknown): value is readonly unknown[] => listOf(value).length > 0;
 
-const parseSlot = (slot: Fields): NonNullable<PostgresClaim['slots']>[number] => ({
+const parseSlot = (slot: Fields): NonNullable<PostgresProbeResult['slots']>[number] => ({
   name: textOf(slot.name),
   bytes: numberOrNull(slot.bytes),
   limitBytes: numberOrNull(slot.limitBytes),
@@ -151,10 +153,14 @@ type Counters = {
   readonly sessionMs: number | null;
   readonly connections: number;
 };
-type Counted = Counters & { readonly at: number | null; readonly own: number; readonly perSecond: number | null };
+type TransactionRateState = Counters & {
+  readonly at: number | null;
+  readonly own: number;
+  readonly perSecond: number | null;
+};
 
 /** The initial state, before the first sample. */
-export const notCounted: Counted = {
+export const initialRateState: TransactionRateState = {
   at: null,
   transactions: 0,
   sessionMs: null,
@@ -164,9 +170,9 @@ export const notCounted: Counted = {
 };
 
 /** Postgres flushes a session's statistics about once a second, so a rate over a shorter interval is noise. */
-const countEveryMs = 900;
+const minSampleIntervalMs = 900;
 /** How often a busy session flushes its statistics (PGSTAT_MIN_INTERVAL in PostgreSQL's pgstat.c). */
-const handedInEveryMs = 1_000;
+const statsFlushIntervalMs = 1_000;
 
 /**
  * Updates the transactions per second (two decimals), keeping the previous rate until 0.9 s have passed. The rate is
@@ -177,24 +183,28 @@ const handedInEveryMs = 1_000;
  * does a catalog lookup, as after a promotion (pgstat_report_stat in pgstat.c). Minutes of transactions then arrive at
  * once with unknown timing, so the previous rate is kept.
  */
-export function transactionRate(before: Counted, counters: Counters, now: number): Counted {
+export function updateTransactionRate(
+  before: TransactionRateState,
+  counters: Counters,
+  now: number,
+): TransactionRateState {
   const { transactions } = counters;
   const own = before.own + 1;
   if (before.at === null || transactions < before.transactions) {
     return { ...counters, at: now, own: 1, perSecond: null };
   }
-  if (now - before.at < countEveryMs) return { ...before, own };
-  const seen = transactions - before.transactions;
-  const ours = Math.min(seen, own);
-  const perSecond = isBelated(before, counters, now - before.at)
+  if (now - before.at < minSampleIntervalMs) return { ...before, own };
+  const increase = transactions - before.transactions;
+  const ours = Math.min(increase, own);
+  const perSecond = isDelayedFlush(before, counters, now - before.at)
     ? before.perSecond
-    : Math.round(((seen - ours) * 100_000) / (now - before.at)) / 100;
+    : Math.round(((increase - ours) * 100_000) / (now - before.at)) / 100;
   return { ...counters, at: now, own: own - ours, perSecond };
 }
 
 /** Detects a delayed flush: the session time grew by more than all sessions could have accumulated since the last sample. */
-function isBelated(before: Counters, { sessionMs, connections }: Counters, passedMs: number): boolean {
+function isDelayedFlush(before: Counters, { sessionMs, connections }: Counters, elapsedMs: number): boolean {
   if (sessionMs === null || before.sessionMs === null) return false;
   const sessions = Math.max(1, before.connections, connections);
-  return sessionMs - before.sessionMs > sessions * (passedMs + handedInEveryMs);
+  return sessionMs - before.sessionMs > sessions * (elapsedMs + statsFlushIntervalMs);
 }

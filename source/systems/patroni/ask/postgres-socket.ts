@@ -13,10 +13,14 @@ const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
  * Connects to Postgres or a pooler, using TLS if the server offers it and failing if sslmode requires it but it is not
  * offered. `hold` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
  */
-export async function openSocket(endpoint: Endpoint, tls: Tls, hold: (socket: Socket) => void): Promise<Socket> {
+export async function openPostgresSocket(
+  endpoint: Endpoint,
+  tls: Tls,
+  onSocket: (socket: Socket) => void,
+): Promise<Socket> {
   const { host, port, ssl } = endpoint;
   const socket = connect({ host, port, noDelay: true });
-  hold(socket);
+  onSocket(socket);
   await once(socket, 'connect');
   if (!tls) return socket;
   socket.write(sslRequest);
@@ -29,7 +33,7 @@ export async function openSocket(endpoint: Endpoint, tls: Tls, hold: (socket: So
   if (answer === 'N') return socket;
   if (answer !== 'S') throw new Error('an answer that is not of PostgreSQL');
   const secured = connectTls({ socket, ...tlsOptions(tls, endpoint) });
-  hold(secured);
+  onSocket(secured);
   await once(secured, 'secureConnect');
   return secured;
 }

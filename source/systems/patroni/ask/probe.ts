@@ -1,10 +1,10 @@
 import { countdown } from '../../../base/countdown.ts';
 import { memberAt } from '../../../base/members.ts';
-import { patience } from '../../../base/patience.ts';
+import { timeoutMultiplier } from '../../../base/patience.ts';
 import type { Member } from '../../../base/topology.ts';
-import type { PatroniClaim, PatroniCluster, PatroniSettings, PatroniSwitch } from '../../../base/usage.ts';
+import type { PatroniCluster, PatroniHistoryEntry, PatroniProbeResult, PatroniSettings } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { failure } from '../../kit/failures.ts';
 import {
   type Fields,
@@ -25,7 +25,7 @@ const slowEveryMs = 10_000;
 /** Fetch `/cluster` only on every third poll. Requests are costly: Patroni is Python and closes the connection each time. */
 const clusterEvery = 3;
 /** Without a DCS, `/cluster` and `/history` may hang, each blocking one of Patroni's five threads (patroni/api.py). */
-const quietAfterHangMs = 5000;
+const backoffAfterHangMs = 5000;
 
 /**
  * Polls one Patroni node. Fetches its status every time, its cluster view on every third poll or when its status
@@ -34,19 +34,19 @@ const quietAfterHangMs = 5000;
  * Rejects with a StackError only if the status request fails; the other requests never cause a timeout. `cluster` is
  * null if its request failed, and for 5 s after an optional request hung.
  */
-export function openPatroniProbe(access: Access, deadlineMs: number): Probe<PatroniClaim> {
+export function openPatroniProbe(access: Access, deadlineMs: number): Probe<PatroniProbeResult> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  let history: readonly PatroniSwitch[] | null = null;
+  let history: readonly PatroniHistoryEntry[] | null = null;
   let settings: PatroniSettings | null = null;
-  let slowOf: number | null = null;
+  let historyTimeline: number | null = null;
   let nextSlowAt = 0;
   let cluster: PatroniCluster | null = null;
-  let before = '';
+  let previousStatusKey = '';
   let name = '';
-  let asks = 0;
-  let quietUntil = 0;
+  let pollCount = 0;
+  let backoffUntil = 0;
 
-  return keepConnection({
+  return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
     deadlineMs,
@@ -54,44 +54,45 @@ export function openPatroniProbe(access: Access, deadlineMs: number): Probe<Patr
     async ask(client) {
       const startedAt = performance.now();
       /** Makes an optional request within the remaining time. Returns the body, or null. */
-      const aside = async (path: string): Promise<unknown> => {
-        const left = Math.floor(0.9 * deadlineMs * patience() - (performance.now() - startedAt));
-        if (left < 10 || performance.now() < quietUntil) return null;
+      const getOptional = async (path: string): Promise<unknown> => {
+        const left = Math.floor(0.9 * deadlineMs * timeoutMultiplier() - (performance.now() - startedAt));
+        if (left < 10 || performance.now() < backoffUntil) return null;
         const hung = new AbortController();
         const stop = countdown(left, () => hung.abort());
         try {
           return (await client.get(path, hung.signal)).body;
         } catch {
-          if (hung.signal.aborted) quietUntil = performance.now() + quietAfterHangMs;
+          if (hung.signal.aborted) backoffUntil = performance.now() + backoffAfterHangMs;
           return null;
         } finally {
           stop();
         }
       };
       // `/health` returns the same body as `/patroni`, but does not retry its query after 1 s (patroni/api.py).
-      const due = asks++ % clusterEvery === 0 || cluster === null || startedAt < quietUntil;
-      const [own, fresh] = await Promise.all([client.get('/health'), due ? aside('/cluster') : null]);
-      const claim = parsePatroni(own.body, subject);
-      const standing = `${claim.role} ${claim.state} ${claim.timeline} ${claim.clusterUnlocked} ${claim.syncStandby}`;
+      const due = pollCount++ % clusterEvery === 0 || cluster === null || startedAt < backoffUntil;
+      const [own, fresh] = await Promise.all([client.get('/health'), due ? getOptional('/cluster') : null]);
+      const status = parsePatroni(own.body, subject);
+      const statusKey = `${status.role} ${status.state} ${status.timeline} ${status.clusterUnlocked} ${status.syncStandby}`;
       if (due) cluster = parseCluster(fresh);
-      else if (standing !== before) cluster = parseCluster(await aside('/cluster'));
-      before = standing;
-      name = claim.name || namedIn(cluster, access.member) || name;
-      const slow = performance.now() >= nextSlowAt || slowOf !== claim.timeline;
+      else if (statusKey !== previousStatusKey) cluster = parseCluster(await getOptional('/cluster'));
+      previousStatusKey = statusKey;
+      name = status.name || findNameInCluster(cluster, access.member) || name;
+      const slow = performance.now() >= nextSlowAt || historyTimeline !== status.timeline;
       if (slow || settings === null) {
-        const [lines, config] = await Promise.all([slow ? aside('/history') : null, aside('/config')]);
+        const [lines, config] = await Promise.all([slow ? getOptional('/history') : null, getOptional('/config')]);
         if (lines !== null) history = parseHistory(lines);
-        if (config !== null) settings = parseSettings(config, claim.version);
-        if (slow) nextSlowAt = performance.now() + (lines === null || config === null ? quietAfterHangMs : slowEveryMs);
-        slowOf = claim.timeline;
+        if (config !== null) settings = parseSettings(config, status.version);
+        if (slow)
+          nextSlowAt = performance.now() + (lines === null || config === null ? backoffAfterHangMs : slowEveryMs);
+        historyTimeline = status.timeline;
       }
-      return { ...claim, name, cluster, history, settings };
+      return { ...status, name, cluster, history, settings };
     },
   });
 }
 
 /** Parses the body of `/patroni` or of a health check (whose status may be 503). Throws if state or version is missing. */
-export function parsePatroni(body: unknown, subject = 'patroni'): PatroniClaim {
+export function parsePatroni(body: unknown, subject = 'patroni'): PatroniProbeResult {
   const own = fieldsOf(body);
   const patroni = fieldsOf(own.patroni);
   if (typeof own.state !== 'string' || typeof patroni.version !== 'string') {
@@ -124,7 +125,7 @@ export function parsePatroni(body: unknown, subject = 'patroni'): PatroniClaim {
   };
 }
 
-const parseStream = (stream: Fields): PatroniClaim['streams'][number] => ({
+const parseStream = (stream: Fields): PatroniProbeResult['streams'][number] => ({
   name: textOf(stream.application_name),
   state: textOf(stream.state),
   syncState: textOf(stream.sync_state),
@@ -153,14 +154,14 @@ export function parseCluster(body: unknown): PatroniCluster | null {
 }
 
 /** Looks up a member's Patroni name in the cluster view; before 3.2.0 a node does not report it. Returns '' if not found. */
-export function namedIn(cluster: PatroniCluster | null, member: Member): string {
+export function findNameInCluster(cluster: PatroniCluster | null, member: Member): string {
   const rows = cluster?.members ?? [];
   const row = rows.find(({ name }) => memberAt([member], name)) ?? rows.find(({ host }) => memberAt([member], host));
   return row?.name ?? '';
 }
 
 /** Parses the body of `/history`: rows of `[timeline, lsn, reason, timestamp?, new_leader?]`, oldest first. */
-export function parseHistory(body: unknown): readonly PatroniSwitch[] {
+export function parseHistory(body: unknown): readonly PatroniHistoryEntry[] {
   return listOf(body)
     .map(listOf)
     .filter((line) => typeof line[0] === 'number')

@@ -1,6 +1,6 @@
 import type { PatroniSettings } from '../../../base/usage.ts';
 import { type Fields, fieldsOf, isFields, numberOrNull } from '../../kit/fields.ts';
-import { isBefore } from '../../kit/version.ts';
+import { isOlderVersion } from '../../kit/version.ts';
 
 /**
  * Parses the body of `/config`, which holds only explicit settings. Returns null if it is not an object (502: the DCS
@@ -10,7 +10,8 @@ export function parseSettings(body: unknown, version: string | null = null): Pat
   if (!isFields(body)) return null;
   const slots = Object.keys(fieldsOf(body.slots));
   const timings = timingsOf(body);
-  const [ttl, loopWait, retryTimeout] = version === null || isBefore(version, '3.2.0') ? timings : adjusted(timings);
+  const [ttl, loopWait, retryTimeout] =
+    version === null || isOlderVersion(version, '3.2.0') ? timings : adjustTimings(timings);
   return {
     synchronousMode: body.synchronous_mode === 'quorum' ? 'quorum' : isOn(body.synchronous_mode) ? 'on' : 'off',
     ...(isOn(body.synchronous_mode_strict) ? { strict: true as const } : {}),
@@ -34,8 +35,12 @@ const timingsOf = ({ ttl, loop_wait, retry_timeout }: Fields): Timings => [
 ];
 
 /** Corrects inconsistent timings as Patroni does (patroni/config.py, _validate_and_adjust_timeouts). */
-function adjusted(given: Timings): Timings {
-  const [ttl, loopWait, retryTimeout] = [Math.max(given[0], 20), Math.max(given[1], 1), Math.max(given[2], 3)];
+function adjustTimings(configured: Timings): Timings {
+  const [ttl, loopWait, retryTimeout] = [
+    Math.max(configured[0], 20),
+    Math.max(configured[1], 1),
+    Math.max(configured[2], 3),
+  ];
   if (1 + 2 * retryTimeout > ttl) return [ttl, 1, Math.floor((ttl - 1) / 2)];
   return [ttl, Math.min(loopWait, ttl - 2 * retryTimeout), retryTimeout];
 }

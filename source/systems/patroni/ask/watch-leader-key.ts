@@ -1,54 +1,57 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Push } from '../../../base/push.ts';
+import type { PushNotification } from '../../../base/push.ts';
 import type { Access } from '../../../engine/types.ts';
-import { type EtcdGateway, type EtcdRange, openEtcdGateway, withPrefix } from '../../etcd/ask/gateway.ts';
-import { keepStream, revisionOf, type WatchedRange } from '../../etcd/ask/stream.ts';
+import { type EtcdGateway, type EtcdRange, etcdPrefixRange, openEtcdGateway } from '../../etcd/ask/gateway.ts';
+import { revisionOf, type WatchedRange, watchRangeWithRetry } from '../../etcd/ask/stream.ts';
 import { messageOf } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, listOf, textOf } from '../../kit/fields.ts';
-import { clusterOf, type LeaderKey, readLeaderKey, scopeOf } from './leader-key.ts';
-import { patroniReader } from './patroni-keys.ts';
+import { etcdClusterIdOf, fetchPatroniScope, type LeaderKey, readLeaderKey } from './leader-key.ts';
+import { createPatroniKeyReader } from './patroni-keys.ts';
 
-const openDeadlineMs = 2_000;
+const openTimeoutMs = 2_000;
 /** Maximum delay between reconnection attempts, so that a stopped member is not retried constantly. */
-const patienceMs = 2_000;
+const maxRetryDelayMs = 2_000;
 
-export type Watching = { close(): void };
+export type LeaderKeyWatch = { close(): void };
 
 /**
  * Watches Patroni's leader key on all etcd members at once and uses the first notification, so a killed or paused
  * member adds no delay. A broken watch resumes where it stopped. Resolves once a watch is open, or after emitting a
  * note that none is.
  */
-export async function watchLeaderKey(access: readonly Access[], tell: (push: Push) => void): Promise<Watching> {
-  const notWatched = (why: string): void => {
-    const text = `Patroni's leader key is not watched: ${why}`;
-    tell({ kind: 'note', system: 'patroni', at: performance.now(), source: 'paws-top', text, event: null });
+export async function watchLeaderKey(
+  access: readonly Access[],
+  emit: (push: PushNotification) => void,
+): Promise<LeaderKeyWatch> {
+  const reportNotWatched = (reason: string): void => {
+    const text = `Patroni's leader key is not watched: ${reason}`;
+    emit({ kind: 'note', system: 'patroni', at: performance.now(), source: 'paws-top', text, event: null });
   };
-  const stands = Promise.withResolvers<true>();
+  const opened = Promise.withResolvers<true>();
   const watch = openPatroniKeys({
-    tell,
-    rangesOf: (prefix) => [withPrefix(prefix)],
+    tell: emit,
+    rangesOf: (prefix) => [etcdPrefixRange(prefix)],
     patienceMs: 250,
-    onStand: () => stands.resolve(true),
+    onStand: () => opened.resolve(true),
   });
   watch.follow(access);
   try {
     await watch.find();
-    const late = new AbortController();
-    const patience = sleep(openDeadlineMs, false as const, { signal: late.signal, ref: false });
-    const stood = await Promise.race([stands.promise, patience]);
-    late.abort();
-    patience.catch(() => undefined);
-    if (!stood) notWatched('no etcd member lets it be');
+    const cancelTimeout = new AbortController();
+    const timeout = sleep(openTimeoutMs, false as const, { signal: cancelTimeout.signal, ref: false });
+    const hasOpened = await Promise.race([opened.promise, timeout]);
+    cancelTimeout.abort();
+    timeout.catch(() => undefined);
+    if (!hasOpened) reportNotWatched('no etcd member lets it be');
   } catch (error) {
-    const why = error instanceof AggregateError ? error.errors[0] : error;
-    notWatched(messageOf(why ?? 'no etcd member is known'));
+    const reason = error instanceof AggregateError ? error.errors[0] : error;
+    reportNotWatched(messageOf(reason ?? 'no etcd member is known'));
   }
   return watch;
 }
 
-export type KeysOptions = {
-  readonly tell: (push: Push) => void;
+export type PatroniKeysOptions = {
+  readonly tell: (push: PushNotification) => void;
   /** Selects the key ranges to watch under Patroni's prefix. */
   readonly rangesOf: (prefix: string) => readonly EtcdRange[];
   /** Maximum delay before a broken watch is retried. */
@@ -61,30 +64,30 @@ export type KeysOptions = {
   readonly onReplaced?: () => void;
 };
 
-type Open = { readonly key: string; readonly gateway: EtcdGateway; readonly closing: AbortController };
+type MemberWatch = { readonly key: string; readonly gateway: EtcdGateway; readonly closing: AbortController };
 
 /** Watches Patroni's keys on every etcd member passed to `follow`. The watches start once `find` has located the keys. */
-export function openPatroniKeys(options: KeysOptions) {
+export function openPatroniKeys(options: PatroniKeysOptions) {
   let access: readonly Access[] = [];
   let known: LeaderKey | null = null;
-  let reader: ReturnType<typeof patroniReader> | null = null;
+  let reader: ReturnType<typeof createPatroniKeyReader> | null = null;
   let ranges: readonly WatchedRange[] = [];
   let closed = false;
-  const open = new Map<string, Open>();
+  const open = new Map<string, MemberWatch>();
   const members = () => access.filter(({ member }) => member.system === 'patroni').map(({ member }) => member);
 
-  function watchAt(name: string, entry: Open): void {
+  function watchAt(name: string, entry: MemberWatch): void {
     const { gateway, closing } = entry;
     for (const range of ranges) {
-      void keepStream({
+      void watchRangeWithRetry({
         gateway,
         range,
         signal: closing.signal,
-        patienceMs: options.patienceMs ?? patienceMs,
+        patienceMs: options.patienceMs ?? maxRetryDelayMs,
         read: (event, at, lateSince) =>
           reader?.read(event, { at, from: name, ...(lateSince === undefined ? {} : { lateSince }) }),
         onOpen(brokenAt, result) {
-          if (isOther(result)) return leave(entry);
+          if (isOtherCluster(result)) return dropForeignMember(entry);
           if (range === ranges[0]) options.onStand?.(name, brokenAt);
         },
         onEnd: () => range === ranges[0] && options.onEnd?.(name),
@@ -96,11 +99,11 @@ export function openPatroniKeys(options: KeysOptions) {
     }
   }
 
-  const isOther = (answer: Fields): boolean => clusterOf(answer) !== known?.cluster;
+  const isOtherCluster = (answer: Fields): boolean => etcdClusterIdOf(answer) !== known?.cluster;
 
   /** Reads the current values of the keys whose changes were lost to compaction. */
   async function catchUp(gateway: EtcdGateway, range: WatchedRange, from: bigint): Promise<void> {
-    const answer = await gateway.call('/v3/kv/range', rangeOf(range), openDeadlineMs).catch(() => null);
+    const answer = await gateway.call('/v3/kv/range', rangeOf(range), openTimeoutMs).catch(() => null);
     const at = performance.now();
     for (const kv of listOf(answer?.kvs).map(fieldsOf)) {
       const revision = BigInt(textOf(kv.mod_revision) || '0');
@@ -109,8 +112,8 @@ export function openPatroniKeys(options: KeysOptions) {
   }
 
   /** Stops watching a member of a different etcd cluster. If no member is left, the cluster has been replaced. */
-  function leave(entry: Open): void {
-    end(entry);
+  function dropForeignMember(entry: MemberWatch): void {
+    closeWatch(entry);
     if ([...open.values()].every(({ closing }) => closing.signal.aborted)) startOver();
   }
 
@@ -118,27 +121,27 @@ export function openPatroniKeys(options: KeysOptions) {
   function startOver(): void {
     if (known === null) return;
     const before = [...open.keys()];
-    for (const name of before) shut(name);
+    for (const name of before) closeMember(name);
     known = null;
     options.onReplaced?.();
     follow(access);
   }
 
-  function shut(name: string): void {
+  function closeMember(name: string): void {
     const entry = open.get(name);
-    if (entry !== undefined) end(entry);
+    if (entry !== undefined) closeWatch(entry);
     open.delete(name);
   }
 
   function follow(found: readonly Access[]): void {
     access = found;
-    const ways = found.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-    const keys = new Map(ways.map((way) => [way.member.name, JSON.stringify(way)]));
-    for (const [name, { key }] of [...open]) if (keys.get(name) !== key) shut(name);
-    for (const way of closed ? [] : ways) {
-      const { name } = way.member;
+    const connections = found.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
+    const keys = new Map(connections.map((connection) => [connection.member.name, JSON.stringify(connection)]));
+    for (const [name, { key }] of [...open]) if (keys.get(name) !== key) closeMember(name);
+    for (const connection of closed ? [] : connections) {
+      const { name } = connection.member;
       if (open.has(name)) continue;
-      const entry = { key: keys.get(name) ?? '', gateway: openEtcdGateway(way), closing: new AbortController() };
+      const entry = { key: keys.get(name) ?? '', gateway: openEtcdGateway(connection), closing: new AbortController() };
       open.set(name, entry);
       if (known !== null) watchAt(name, entry);
     }
@@ -146,10 +149,10 @@ export function openPatroniKeys(options: KeysOptions) {
 
   /** Reads the current values, so that only later changes are reported. */
   async function seed(gateway: EtcdGateway, { prefix, revision }: LeaderKey): Promise<readonly Fields[]> {
-    const asked = options
+    const requests = options
       .rangesOf(prefix)
-      .map((range) => gateway.call('/v3/kv/range', { ...range, revision }, openDeadlineMs));
-    return (await Promise.all(asked)).flatMap((answer) => listOf(answer.kvs).map(fieldsOf));
+      .map((range) => gateway.call('/v3/kv/range', { ...range, revision }, openTimeoutMs));
+    return (await Promise.all(requests)).flatMap((answer) => listOf(answer.kvs).map(fieldsOf));
   }
 
   return {
@@ -157,17 +160,17 @@ export function openPatroniKeys(options: KeysOptions) {
     /** Locates the keys and opens the watches. Does nothing if they are already located. @throws StackError, AggregateError */
     async find(): Promise<void> {
       if (known !== null || closed) return;
-      const scope = await scopeOf(access, openDeadlineMs);
+      const scope = await fetchPatroniScope(access, openTimeoutMs);
       const gateways = [...open.values()].map(({ gateway }) => gateway);
       const found = await Promise.any(
         gateways.map(async (gateway) => {
-          const key = await readLeaderKey(gateway, scope, openDeadlineMs);
+          const key = await readLeaderKey(gateway, scope, openTimeoutMs);
           return { key, kvs: await seed(gateway, key) };
         }),
       );
       if (known !== null || closed) return;
       known = found.key;
-      reader = patroniReader(known, members, options.tell);
+      reader = createPatroniKeyReader(known, members, options.tell);
       reader.seed(found.kvs);
       const through = BigInt(known.revision || '0');
       ranges = options
@@ -177,7 +180,7 @@ export function openPatroniKeys(options: KeysOptions) {
     },
     /** Reopens all watches from the last revision they delivered. */
     reopen(): void {
-      for (const name of [...open.keys()]) shut(name);
+      for (const name of [...open.keys()]) closeMember(name);
       follow(access);
     },
     known: () => known !== null,
@@ -187,30 +190,30 @@ export function openPatroniKeys(options: KeysOptions) {
      * id.)
      */
     async isBehind(): Promise<boolean | null> {
-      const asked = [...open.values()].map(async ({ gateway }) => {
+      const requests = [...open.values()].map(async ({ gateway }) => {
         for (const range of ranges) {
           const { through } = range;
           const after = { min_mod_revision: (through + 1n).toString(), keys_only: true, limit: '1' };
-          const answer = await gateway.call('/v3/kv/range', { ...rangeOf(range), ...after }, openDeadlineMs);
-          if (isOther(answer)) throw new Error('another etcd');
+          const answer = await gateway.call('/v3/kv/range', { ...rangeOf(range), ...after }, openTimeoutMs);
+          if (isOtherCluster(answer)) throw new Error('another etcd');
           if (revisionOf(answer) < through) return 'replaced';
           if (listOf(answer.kvs).length > 0) return true;
         }
         return false;
       });
-      const found = await Promise.any(asked).catch(() => null);
+      const found = await Promise.any(requests).catch(() => null);
       if (found !== 'replaced') return found;
       startOver();
       return false;
     },
     close(): void {
       closed = true;
-      for (const name of [...open.keys()]) shut(name);
+      for (const name of [...open.keys()]) closeMember(name);
     },
   };
 }
 
-function end({ closing, gateway }: Open): void {
+function closeWatch({ closing, gateway }: MemberWatch): void {
   closing.abort();
   gateway.close();
 }

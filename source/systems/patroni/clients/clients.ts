@@ -1,35 +1,35 @@
 import { memberAt } from '../../../base/members.ts';
 import { logText } from '../../kit/facts-lines.ts';
-import type { Clients } from '../../kit/sessions.ts';
-import { cures } from './cures.ts';
-import { explain, wholeQuery } from './explain.ts';
+import type { ClientQueries } from '../../kit/sessions.ts';
+import { postgresClientRemedies } from './cures.ts';
+import { explainSessionQuery, fetchFullQuery } from './explain.ts';
 import { openSessionsProbe } from './sessions.ts';
 
 /** A client that still reads from a former leader after this long probably does so on purpose. */
-const latelyMs = 3_600_000;
+const recentFailoverMs = 3_600_000;
 
-export const clients: Clients = {
+export const clients: ClientQueries = {
   sessions: openSessionsProbe,
-  whole: wholeQuery,
-  explain,
+  whole: fetchFullQuery,
+  explain: explainSessionQuery,
 
   // A rejected write remains the session's last query. After a rollback, only the server log shows it.
   async writing(sessions, _, log) {
-    const sure = sessions.filter(({ query }) => /^\s*(begin\s*;\s*)?(insert|update|delete|merge)\b/i.test(query));
-    const undone = sessions.filter(({ query }) => /^\s*rollback\b/i.test(query));
-    if (undone.length === 0) return sure;
+    const writers = sessions.filter(({ query }) => /^\s*(begin\s*;\s*)?(insert|update|delete|merge)\b/i.test(query));
+    const rolledBack = sessions.filter(({ query }) => /^\s*rollback\b/i.test(query));
+    if (rolledBack.length === 0) return writers;
     const text = await logText(log, { tail: 200, since: String(Math.floor(Date.now() / 1_000) - 30) });
-    return / in a read-only transaction.*\n(?!.*paws_top)./.test(text) ? [...sure, ...undone] : sure;
+    return / in a read-only transaction.*\n(?!.*paws_top)./.test(text) ? [...writers, ...rolledBack] : writers;
   },
 
   async hasLed({ member, leader }, { patroni, at }, log) {
     const history = memberAt(patroni ?? [], leader)?.reading.value?.history ?? [];
-    if (at - (history.at(-1)?.at ?? 0) > latelyMs) return false;
+    if (at - (history.at(-1)?.at ?? 0) > recentFailoverMs) return false;
     const former = history.at(-2);
     if (former !== undefined) return memberAt(patroni ?? [], former.newLeader)?.name === member;
     // The history omits the first leader, so check the log. A standby logs "read-only connections" and does not match.
     return /initialized a new cluster|ready to accept connections/.test(await logText(log, {}));
   },
 
-  cures,
+  cures: postgresClientRemedies,
 };

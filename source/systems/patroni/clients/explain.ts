@@ -1,56 +1,56 @@
 import { StackError } from '../../../base/errors.ts';
 import { redactPlan, redactSql, redactSqlError } from '../../../base/redact/sql.ts';
 import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { codeOf, failure } from '../../kit/failures.ts';
 import { textOf } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { askPostgresOnce } from '../ask/ask-once.ts';
-import { explainPostgres, openPostgresClient } from '../ask/postgres-client.ts';
-import { isTruncated } from './sessions.ts';
+import { queryPostgresOnce } from '../ask/ask-once.ts';
+import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
+import { isTruncatedSql } from './sessions.ts';
 
-const wholeStatement = `
-select statement, ${isTruncated('statement')} as cut
+const fullStatementQuery = `
+select statement, ${isTruncatedSql('statement')} as cut
 from coalesce((select query from pg_stat_activity where pid = $1::int and $3::bool and starts_with(query, $2)), $2) as statement`;
 
 /** Fetches the full text of a query that the list truncated. That works only until the session starts another query. */
-async function statementOf(way: Access, { id, statement }: Session) {
+async function fetchStatement(access: Access, { id, statement }: Session) {
   const { text = '', partial = false } = statement ?? {};
-  const [row] = await askPostgresOnce(way, wholeStatement, [id, text, String(partial)]);
-  const whole = textOf(row?.statement);
-  if (row?.cut === true) return { text: whole, cut: 'PostgreSQL keeps no more of it (track_activity_query_size)' };
-  return { text: whole, cut: partial && whole === text ? 'the session has gone on, and the rest with it' : null };
+  const [row] = await queryPostgresOnce(access, fullStatementQuery, [id, text, String(partial)]);
+  const fullText = textOf(row?.statement);
+  if (row?.cut === true) return { text: fullText, cut: 'PostgreSQL keeps no more of it (track_activity_query_size)' };
+  return { text: fullText, cut: partial && fullText === text ? 'the session has gone on, and the rest with it' : null };
 }
 
-export async function wholeQuery(way: Access, session: Session): Promise<string> {
-  const { text, cut } = await statementOf(way, session);
+export async function fetchFullQuery(access: Access, session: Session): Promise<string> {
+  const { text, cut } = await fetchStatement(access, session);
   return `${redactSql(text, cut !== null)}${cut === null ? '' : `\n… ${cut}`}`;
 }
 
 const plannable =
   /^(?:[\s(]|--.*\n|\/\*(?:(?!\*\/)[\s\S])*\*\/)*(select|insert|update|delete|merge|with|values|table)\b/i;
-const bounds = `select set_config('lock_timeout', '300', true), set_config('statement_timeout', '2000', true),
+const sessionLimitsSql = `select set_config('lock_timeout', '300', true), set_config('statement_timeout', '2000', true),
   set_config('plan_cache_mode', 'force_generic_plan', true), set_config('role', $1, true)`;
 
 /**
  * Returns the plan of a session's query without executing it. Runs as the session's user in a read-only transaction
  * that is never committed, with a short lock timeout. Parameter values are unknown, so the plan is generic.
  */
-export async function explain(way: Access, session: Session): Promise<string> {
-  const { text, cut } = await statementOf(way, session);
+export async function explainSessionQuery(access: Access, session: Session): Promise<string> {
+  const { text, cut } = await fetchStatement(access, session);
   if (cut !== null) throw new StackError('rejected', cut);
   if (!plannable.test(text)) throw new StackError('rejected', 'only what reads or changes rows has a plan');
-  const { postgres, member } = way;
+  const { postgres, member } = access;
   const subject = subjectOf(`Postgres of ${member.name}`, null);
   if (postgres === null) throw failure('unreachable', subject);
-  const probe = keepConnection({
+  const probe = createPersistentProbe({
     subject,
     endpoint: postgres.endpoint,
     deadlineMs: 4_000,
     open: (to) => openPostgresClient(to, { ...postgres, database: session.database }),
     async ask(client) {
       await client.query('begin read only');
-      await client.query(bounds, [session.user]);
+      await client.query(sessionLimitsSql, [session.user]);
       // A named statement uses the extended protocol, which rejects a second statement appended to the first.
       await client.query({ name: 'paws-top-explain', text: `prepare explained as ${text}` });
       const [row] = await client.query<{ length: number }>(
@@ -64,7 +64,7 @@ export async function explain(way: Access, session: Session): Promise<string> {
       if (error instanceof Error) error.message = redactSqlError(error.message, text);
       return codeOf(error) === '55P03'
         ? new StackError('rejected', 'to plan it would wait for a lock, too')
-        : explainPostgres(error, subject);
+        : classifyPostgresError(error, subject);
     },
   });
   return probe.ask().finally(() => probe.close());

@@ -1,11 +1,11 @@
 import { redactSql } from '../../../base/redact/sql.ts';
 import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { explainPostgres, openPostgresClient } from '../ask/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
 
-type Row = {
+type ActivityRow = {
   readonly [Column in 'id' | 'user' | 'database' | 'application' | 'state' | 'query']: string | null;
 } & {
   readonly address: string | null;
@@ -20,7 +20,7 @@ type Row = {
 };
 
 /** SQL for whether PostgreSQL may have truncated a query. It cuts between characters, up to four bytes before the limit. */
-export const isTruncated = (column: string): string =>
+export const isTruncatedSql = (column: string): string =>
   `octet_length(${column}) >= pg_size_bytes(current_setting('track_activity_query_size')) - 4`;
 
 /**
@@ -38,7 +38,7 @@ select pid::text as id, usename as user, datname as database, application_name a
     as since_ms,
   case when state = 'active' and wait_event_type <> 'Client' then wait_event_type || ' ' || wait_event end as waits,
   case when wait_event_type = 'Lock' then pg_blocking_pids(pid)::text[] else '{}' end as blocked_by,
-  left(query, 2000) as query, length(query) > 2000 as partial, ${isTruncated('query')} as truncated
+  left(query, 2000) as query, length(query) > 2000 as partial, ${isTruncatedSql('query')} as truncated
 from pg_stat_activity
 where backend_type in ('client backend', 'autovacuum worker') and application_name <> 'paws-top'`,
 };
@@ -48,18 +48,18 @@ export function openSessionsProbe(access: Access, deadlineMs: number): Probe<rea
   const { postgres } = access;
   const endpoint = postgres?.endpoint ?? null;
   const subject = subjectOf(`Postgres of ${access.member.name}`, endpoint);
-  const way = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
-  return keepConnection({
+  const login = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
+  return createPersistentProbe({
     subject,
     endpoint,
     deadlineMs,
-    open: (to) => openPostgresClient(to, way),
-    ask: async (client) => (await client.query<Row>(sessionsQuery)).map(sessionOf),
-    explain: (error) => explainPostgres(error, subject),
+    open: (to) => openPostgresClient(to, login),
+    ask: async (client) => (await client.query<ActivityRow>(sessionsQuery)).map(sessionOf),
+    explain: (error) => classifyPostgresError(error, subject),
   });
 }
 
-const sessionOf = (row: Row): Session => ({
+const sessionOf = (row: ActivityRow): Session => ({
   id: row.id ?? '',
   user: row.user ?? '',
   database: row.database ?? '',

@@ -1,14 +1,14 @@
 import { bytes, duration } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Ailment, Check } from '../../kit/check.ts';
+import type { Check, CheckProblem } from '../../kit/check.ts';
 import { fieldsOf } from '../../kit/fields.ts';
 import type { PatroniFacts } from './examined.ts';
 
-const segment = 16 * 2 ** 20;
+const walSegmentBytes = 16 * 2 ** 20;
 /** A slot in use lags by one or two segments. It lags this much only if it has no consumer. */
-const neglected = 4 * segment;
+const abandonedSlotBytes = 4 * walSegmentBytes;
 /** Higher threshold for a member's slot, because a few minutes of downtime retain WAL too. Capped at half of any limit. */
-const muchForMember = 16 * segment;
+const memberSlotBytes = 16 * walSegmentBytes;
 
 /** Warns about replication slots that retain WAL, long before the disk is full or the limit is reached. */
 export const patroniSlotChecks: readonly Check[] = [
@@ -19,21 +19,21 @@ export const patroniSlotChecks: readonly Check[] = [
     why: 'WAL that is kept for a slot which nobody reads fills the disk; beyond max_slot_wal_keep_size it is dropped, and whoever comes then has to begin anew.',
     mend: 'Start whoever reads from the slot, or drop it.',
     source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
-    find: held,
+    find: findSlotsRetainingWal,
   },
 ];
 
 type Slot = NonNullable<PatroniFacts['postgres']>['slots'][number];
 
 /** Reports each slot once, preferring the leader, because Patroni also keeps its permanent slots on the replicas. */
-function held(facts: DoctorFacts): readonly Ailment[] {
-  const owners = ownersOf(facts);
-  const told = new Set<string>();
+function findSlotsRetainingWal(facts: DoctorFacts): readonly CheckProblem[] {
+  const owners = slotOwnersOf(facts);
+  const reported = new Set<string>();
   const leaderFirst = facts.patroni.toSorted((a, b) => rank(a) - rank(b));
   return leaderFirst.flatMap((member) => {
-    const slots = (member.postgres?.slots ?? []).filter(({ name }) => !told.has(name));
-    for (const { name } of slots) told.add(name);
-    return slots.flatMap((slot) => ailmentOf(slot, member, owners.get(slot.name) ?? null, facts));
+    const slots = (member.postgres?.slots ?? []).filter(({ name }) => !reported.has(name));
+    for (const { name } of slots) reported.add(name);
+    return slots.flatMap((slot) => slotProblemsOf(slot, member, owners.get(slot.name) ?? null, facts));
   });
 }
 
@@ -43,50 +43,63 @@ const rank = ({ postgres }: PatroniFacts): number => (postgres?.inRecovery === f
  * Maps slot names to the members that exist or are expected back, including those of other profiles. Slot names are
  * derived as in Patroni (patroni/dcs, slot_name_from_member_name).
  */
-function ownersOf({ seen, patroni, compose }: DoctorFacts): ReadonlyMap<string, string> {
+function slotOwnersOf({ seen, patroni, compose }: DoctorFacts): ReadonlyMap<string, string> {
   const known = (seen?.snapshot.patroni ?? []).map(({ name, reading }) => [reading.value?.name || name, name] as const);
   const others = [...(compose?.file.services ?? []).map(({ name }) => name), ...patroni.map(({ member }) => member)];
-  return new Map([...others.map((name) => [name, name] as const), ...known].map(([own, name]) => [slotOf(own), name]));
+  return new Map(
+    [...others.map((name) => [name, name] as const), ...known].map(([own, name]) => [slotNameOf(own), name]),
+  );
 }
 
-const slotOf = (member: string): string =>
+const slotNameOf = (member: string): string =>
   member
     .toLowerCase()
-    .replace(/[^a-z0-9_]/g, (sign) => (/[-.]/.test(sign) ? '_' : `u${String(sign.codePointAt(0)).padStart(4, '0')}`))
+    .replace(/[^a-z0-9_]/g, (character) =>
+      /[-.]/.test(character) ? '_' : `u${String(character.codePointAt(0)).padStart(4, '0')}`,
+    )
     .slice(0, 63);
 
-function ailmentOf(
+function slotProblemsOf(
   slot: Slot,
   { member, postgres, config }: PatroniFacts,
   owner: string | null,
   { seen }: DoctorFacts,
-): readonly Ailment[] {
+): readonly CheckProblem[] {
   const how = 'select * from pg_replication_slots';
   const { name, walStatus } = slot;
   const mend =
-    owner === null ? dropping(name, config) : `Start ${owner}; should it no longer stream then, reinitialise it.`;
+    owner === null ? dropSlotAdvice(name, config) : `Start ${owner}; should it no longer stream then, reinitialise it.`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
     const text = `it drops, or has dropped, WAL that the slot ${name} still needs`;
-    const anew = owner === null ? `Whoever reads from it has to begin anew, with a new snapshot. ${mend}` : mend;
-    return [{ level: 'bad', subject: member, text, how, mend: anew }];
+    const resyncFix = owner === null ? `Whoever reads from it has to begin anew, with a new snapshot. ${mend}` : mend;
+    return [{ level: 'bad', subject: member, text, how, mend: resyncFix }];
   }
   const others = (postgres?.slots ?? []).flatMap(({ active, heldBytes }) => (active ? [heldBytes ?? 0] : []));
   const limit = postgres?.slotLimitBytes ?? null;
-  const much = Math.min(owner === null ? neglected : muchForMember, (limit ?? Number.POSITIVE_INFINITY) / 2);
+  const threshold = Math.min(
+    owner === null ? abandonedSlotBytes : memberSlotBytes,
+    (limit ?? Number.POSITIVE_INFINITY) / 2,
+  );
   const bytesHeld = slot.heldBytes ?? 0;
-  if (slot.active || bytesHeld <= Math.max(much, ...others)) return [];
+  if (slot.active || bytesHeld <= Math.max(threshold, ...others)) return [];
   const now = seen?.snapshot.at ?? null;
   const since = slot.since === null || now === null ? '' : ` for ${duration(Math.max(0, now - slot.since))}`;
-  const whose =
+  const consumer =
     owner === null ? `the slot ${name}, from which nobody has read${since}` : `${owner}, which has been away${since}`;
-  const then = limit === null ? 'there is no limit but the disk' : `from ${bytes(limit)} on it is dropped`;
+  const limitNote = limit === null ? 'there is no limit but the disk' : `from ${bytes(limit)} on it is dropped`;
   return [
-    { level: 'warning', subject: member, text: `it keeps ${bytes(bytesHeld)} of WAL for ${whose}; ${then}`, how, mend },
+    {
+      level: 'warning',
+      subject: member,
+      text: `it keeps ${bytes(bytesHeld)} of WAL for ${consumer}; ${limitNote}`,
+      how,
+      mend,
+    },
   ];
 }
 
 /** Explains how to drop a slot. Patroni recreates a permanent slot within one cycle unless it is removed from the config. */
-function dropping(name: string, config: PatroniFacts['config']): string {
+function dropSlotAdvice(name: string, config: PatroniFacts['config']): string {
   return name in fieldsOf(config?.slots)
     ? `If nobody is to read from it again, take it out of Patroni's settings, which drops it:\npatronictl edit-config --set slots.${name}=null`
     : `If nobody is to read from it again, drop it at the leader:\nselect pg_drop_replication_slot('${name}')`;

@@ -1,11 +1,11 @@
 import { clip } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Ailment, Check } from '../../kit/check.ts';
-import { unstreamed } from '../../kit/facts-lines.ts';
+import type { Check, CheckProblem } from '../../kit/check.ts';
+import { nonStreamingReplicas } from '../../kit/facts-lines.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
-import { causeOf } from '../../kit/restart-causes.ts';
+import { findRestartCause } from '../../kit/restart-causes.ts';
 
-const postgres = 'postgresql.org: src/backend';
+const postgresSource = 'postgresql.org: src/backend';
 
 /** Known reasons why a standby cannot stream, recognised by the error that it logs on each attempt. */
 const streamCauses: readonly RestartCause[] = [
@@ -13,31 +13,31 @@ const streamCauses: readonly RestartCause[] = [
     pattern: /password authentication failed for user "([^"]+)"/,
     cause: 'its leader refuses the password of $1',
     mend: 'Give it back the one that the containers have, in psql at the leader (`E` on the screen). Leave "Reinitialise": it would drop the data first and then be refused likewise.\n\\getenv it PATRONI_REPLICATION_PASSWORD \\\\ alter role "$1" password :\'it\';',
-    source: `${postgres}/libpq/auth.c, auth_failed`,
+    source: `${postgresSource}/libpq/auth.c, auth_failed`,
   },
   {
     pattern: /no pg_hba\.conf entry for replication connection from host "([^"]+)"/,
     cause: 'pg_hba.conf of its leader has no entry for replication from $1',
     mend: 'patronictl edit-config: an entry for replication in postgresql.pg_hba. Leave "Reinitialise": it needs that entry too.',
-    source: `${postgres}/libpq/auth.c, ClientAuthentication`,
+    source: `${postgresSource}/libpq/auth.c, ClientAuthentication`,
   },
   {
     pattern: /requested WAL segment (\S+) has already been removed/,
     cause: 'its leader has removed the WAL that it needs next ($1)',
     mend: 'Copy it anew: the action "Reinitialise", or patronictl reinit CLUSTER MEMBER.',
-    source: `${postgres}/access/transam/xlogutils.c`,
+    source: `${postgresSource}/access/transam/xlogutils.c`,
   },
   {
     pattern: /(?:new timeline \d+ forked off current database system timeline|is not in this server's history)/,
     cause: 'it has writes that its leader never had',
     mend: 'Patroni rewinds it where use_pg_rewind is on; else copy it anew: the action "Reinitialise".',
-    source: `${postgres}/access/transam/xlogrecovery.c, rescanLatestTimeLine; replication/walsender.c, StartReplication`,
+    source: `${postgresSource}/access/transam/xlogrecovery.c, rescanLatestTimeLine; replication/walsender.c, StartReplication`,
   },
   {
     pattern: /(?:hot standby is not possible|recovery aborted) because of insufficient parameter settings/,
     cause: 'its leader has settings that need more than it has (max_connections and the like)',
     mend: 'Restart it: the action "Restart (pending only)", or patronictl restart CLUSTER --pending.',
-    source: `${postgres}/access/transam/xlogrecovery.c, RecoveryRequiresIntParameter`,
+    source: `${postgresSource}/access/transam/xlogrecovery.c, RecoveryRequiresIntParameter`,
   },
 ];
 
@@ -50,23 +50,27 @@ export const patroniStreamChecks: readonly Check[] = [
     why: 'A replica that gets nothing falls behind for good, cannot take over, and its slot keeps WAL on the leader.',
     mend: 'Read its log: paws-top logs SERVICE.',
     source: 'postgresql.org/docs/current/warm-standby.html#STREAMING-REPLICATION',
-    find: refused,
+    find: findStreamingFailures,
   },
 ];
 
 /** Reports only replicas with a known cause, because the verdict already covers the others. */
-function refused({ seen, lastLines }: DoctorFacts): readonly Ailment[] {
-  return unstreamed(seen).flatMap((row) => saidBy(row, 'it cannot stream', { lastLines, causes: streamCauses }));
+function findStreamingFailures({ seen, lastLines }: DoctorFacts): readonly CheckProblem[] {
+  return nonStreamingReplicas(seen).flatMap((row) =>
+    diagnoseFromLog(row, 'it cannot stream', { lastLines, causes: streamCauses }),
+  );
 }
 
 /** Returns a problem if the replica's last log lines match a known cause of broken replication. */
-export function saidBy(
+export function diagnoseFromLog(
   { name, container }: { readonly name: string; readonly container: string | null },
-  what: string,
+  summary: string,
   { lastLines, causes }: Pick<DoctorFacts, 'lastLines'> & { readonly causes: readonly RestartCause[] },
-): readonly Ailment[] {
-  const found = causeOf(lastLines[container ?? ''] ?? [], causes);
+): readonly CheckProblem[] {
+  const found = findRestartCause(lastLines[container ?? ''] ?? [], causes);
   if (found === null) return [];
   const { cause, mend, line } = found;
-  return [{ level: 'bad', subject: name, text: `${what}: ${cause}`, how: `it said: ${clip(line.trim(), 200)}`, mend }];
+  return [
+    { level: 'bad', subject: name, text: `${summary}: ${cause}`, how: `it said: ${clip(line.trim(), 200)}`, mend },
+  ];
 }

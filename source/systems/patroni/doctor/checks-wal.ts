@@ -1,7 +1,7 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Ailment, Check } from '../../kit/check.ts';
-import { claimsOf } from '../../kit/facts-seen.ts';
-import { isBefore } from '../../kit/version.ts';
+import type { Check, CheckProblem } from '../../kit/check.ts';
+import { probeResultsOf } from '../../kit/facts-seen.ts';
+import { isOlderVersion } from '../../kit/version.ts';
 import type { PatroniFacts } from './examined.ts';
 
 /** Checks the write-ahead log for diverged timelines and for failing archiving. */
@@ -14,7 +14,7 @@ export const patroniWalChecks: readonly Check[] = [
     mend: 'patronictl reinit CLUSTER MEMBER (the action "reinitialise") copies it anew from the leader.',
     source:
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
-    find: (facts) => diverged(facts),
+    find: (facts) => findDivergedTimelines(facts),
   },
   {
     id: 'patroni.archive',
@@ -24,11 +24,11 @@ export const patroniWalChecks: readonly Check[] = [
     mend: 'Read the log of the leader for what archive_command says, and mend or remove that.',
     source:
       'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
-    find: ({ patroni }) => patroni.flatMap(unarchived),
+    find: ({ patroni }) => patroni.flatMap(findArchiveFailure),
   },
 ];
 
-function diverged(facts: DoctorFacts): readonly Ailment[] {
+function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
   const { patroni } = facts;
   const leaders = patroni.filter(({ postgres }) => postgres?.inRecovery === false);
   const [leader] = leaders;
@@ -37,14 +37,16 @@ function diverged(facts: DoctorFacts): readonly Ailment[] {
   // Before 3.0.4, Patroni does not report streaming. The report derives it from the leader's replication connections.
   const isStreaming = ({ member, streaming }: PatroniFacts): boolean =>
     streaming ||
-    (claimsOf(facts, 'patroni').some((one) => one.member === member && isBefore(one.claim.version, '3.0.4')) &&
+    (probeResultsOf(facts, 'patroni').some(
+      (one) => one.member === member && isOlderVersion(one.claim.version, '3.0.4'),
+    ) &&
       facts.seen?.report.patroni?.members.find(({ name }) => name === member)?.state === 'streaming');
-  const alike = (member: PatroniFacts) => isStreaming(member) && (member.timeline ?? 0) <= timeline;
-  const other = patroni.filter((member) => member !== leader && member.timeline !== null && !alike(member));
+  const followsLeader = (member: PatroniFacts) => isStreaming(member) && (member.timeline ?? 0) <= timeline;
+  const other = patroni.filter((member) => member !== leader && member.timeline !== null && !followsLeader(member));
   return other
     .filter((member) => member.timeline !== timeline)
     .map((member) => {
-      const state = claimsOf(facts, 'patroni').find((one) => one.member === member.member)?.claim.state;
+      const state = probeResultsOf(facts, 'patroni').find((one) => one.member === member.member)?.claim.state;
       const text =
         `it is on timeline ${member.timeline}, ${leader.member} leads on ${timeline}` +
         (state === undefined ? '' : ` (it says: ${state})`);
@@ -52,7 +54,7 @@ function diverged(facts: DoctorFacts): readonly Ailment[] {
     });
 }
 
-function unarchived({ member, postgres }: PatroniFacts): readonly Ailment[] {
+function findArchiveFailure({ member, postgres }: PatroniFacts): readonly CheckProblem[] {
   if (postgres?.archiveFailing !== true) return [];
   const text = 'its last WAL segment could not be archived';
   return [{ level: 'bad', subject: member, text, how: 'select * from pg_stat_archiver' }];

@@ -1,11 +1,11 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
-import { askDeadlineMs } from '../../kit/facts-unread.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
+import { doctorQueryTimeoutMs } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, isFields, listOf, numberOrNull, textOf, textOrNull } from '../../kit/fields.ts';
-import { explainPostgres, openPostgresClient } from '../ask/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
 import type { PatroniFacts } from './examined.ts';
 
 type PostgresFacts = NonNullable<PatroniFacts['postgres']>;
@@ -34,40 +34,42 @@ from pg_replication_slots join pg_ls_waldir() as segment on segment.name = pg_wa
 where not active`;
 
 /** Queries a Patroni member's Postgres over a dedicated connection. @throws StackError */
-export async function readPostgres(access: Access): Promise<PostgresFacts> {
+export async function readPostgresFacts(access: Access): Promise<PostgresFacts> {
   const { member, postgres } = access;
   const subject = subjectOf(`Postgres of ${member.name}`, postgres?.endpoint ?? null);
   if (!postgres?.endpoint) throw failure('unreachable', subject, undefined, 'no published port, no address');
   const client = openPostgresClient(postgres.endpoint, postgres);
   try {
-    const ask = async (): Promise<PostgresFacts> => {
+    const queryFacts = async (): Promise<PostgresFacts> => {
       await client.ready();
       const [row] = await client.query(factsQuery);
-      const unread = listOf(fieldsOf(row).slots).some((slot) => fieldsOf(slot).active === false);
-      const since = unread && fieldsOf(row).lists_wal === true ? await client.query(sinceQuery) : [];
+      const hasInactiveSlot = listOf(fieldsOf(row).slots).some((slot) => fieldsOf(slot).active === false);
+      const since = hasInactiveSlot && fieldsOf(row).lists_wal === true ? await client.query(sinceQuery) : [];
       return parsePostgresFacts(row, since);
     };
-    return await withinDeadline(ask(), askDeadlineMs, subject);
+    return await withMemberTimeout(queryFacts(), doctorQueryTimeoutMs, subject);
   } catch (error) {
-    throw error instanceof StackError ? error : (explainPostgres(error, subject) ?? socketFailure(subject, error));
+    throw error instanceof StackError
+      ? error
+      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
   } finally {
     client.close();
   }
 }
 
-function parsePostgresFacts(row: unknown, stopped: readonly unknown[]): PostgresFacts {
-  const given = fieldsOf(row);
-  const since = new Map(stopped.map(fieldsOf).map((slot) => [slot.name, numberOrNull(slot.since)]));
+function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): PostgresFacts {
+  const fields = fieldsOf(row);
+  const since = new Map(inactiveSlots.map(fieldsOf).map((slot) => [slot.name, numberOrNull(slot.since)]));
   const settings = Object.fromEntries(
-    Object.entries(fieldsOf(given.settings)).map(([name, value]) => [name, textOf(value)]),
+    Object.entries(fieldsOf(fields.settings)).map(([name, value]) => [name, textOf(value)]),
   );
   return {
-    inRecovery: given.in_recovery === true,
+    inRecovery: fields.in_recovery === true,
     dataChecksums: settings.data_checksums === 'on',
     walLogHints: settings.wal_log_hints === 'on',
-    archiveFailing: (settings.archive_mode ?? 'off') !== 'off' && given.archive_failing === true,
+    archiveFailing: (settings.archive_mode ?? 'off') !== 'off' && fields.archive_failing === true,
     settings,
-    slots: listOf(given.slots)
+    slots: listOf(fields.slots)
       .filter(isFields)
       .map((slot) => ({
         name: textOf(slot.name),
@@ -76,6 +78,6 @@ function parsePostgresFacts(row: unknown, stopped: readonly unknown[]): Postgres
         heldBytes: numberOrNull(slot.heldBytes),
         since: since.get(slot.name) ?? null,
       })),
-    slotLimitBytes: numberOrNull(given.slot_limit),
+    slotLimitBytes: numberOrNull(fields.slot_limit),
   };
 }

@@ -1,34 +1,34 @@
-import { plain } from '../../../base/format.ts';
+import { sanitizeLine } from '../../../base/format.ts';
 import type { Access, Engine } from '../../../engine/types.ts';
 import { memberConfig } from '../../find/config.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { askDeadlineMs, type Unread } from '../../kit/facts-unread.ts';
+import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, isFields, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { parsePatroni } from '../ask/probe.ts';
-import { patroniFinding } from '../find.ts';
-import { readPostgres } from './examine-postgres.ts';
+import { patroniDiscovery } from '../find.ts';
+import { readPostgresFacts } from './examine-postgres.ts';
 import type { PatroniFacts } from './examined.ts';
 
 /** Examines a member's REST API, its Postgres and, if `tryCtl` is set, patronictl. Returns null if none of them answers. */
-export async function readPatroni(
-  asked: ExaminedMember,
+export async function examinePatroniMember(
+  examined: ExaminedMember,
   tryCtl: boolean,
-  unread: Unread,
+  unread: ReadFailures,
 ): Promise<PatroniFacts | null> {
-  const { access, details, engine } = asked;
+  const { access, details, engine } = examined;
   const { name } = access.member;
   const [rest, postgres, patronictl] = await Promise.all([
     unread.attempt(`What ${name} says of itself and its settings`, () => readRest(access)),
-    unread.attempt(`What the Postgres of ${name} is set to`, () => readPostgres(access)),
+    unread.attempt(`What the Postgres of ${name} is set to`, () => readPostgresFacts(access)),
     tryCtl && details !== null
       ? unread.attempt(`Whether patronictl works in ${name}`, () => tryPatronictl(engine, details.container.id))
       : null,
   ]);
   if (rest === null && postgres === null && patronictl === null) return null;
-  const usesRewind = rest?.config == null ? null : await rewindOf(asked, rest.config, unread);
+  const usesRewind = rest?.config == null ? null : await readUsesRewind(examined, rest.config, unread);
   return {
     member: name,
     config: rest?.config ?? null,
@@ -41,22 +41,22 @@ export async function readPatroni(
   };
 }
 
-type Rest = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | 'streaming'>;
+type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | 'streaming'>;
 
-async function readRest(access: Access): Promise<Rest> {
+async function readRest(access: Access): Promise<RestFacts> {
   const subject = subjectOf(access.member.name, access.endpoint);
   if (access.endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
   const client = openJsonClient(access.endpoint, access.tls, subject);
-  const signal = AbortSignal.timeout(askDeadlineMs);
+  const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
     // `/patroni` returns 503 on any member but the primary. `/config` has no configuration to return without a DCS.
     const [own, config] = await Promise.all([client.get('/patroni', signal), client.get('/config', signal)]);
-    const claim = parsePatroni(own.body, subject);
+    const status = parsePatroni(own.body, subject);
     return {
       config: config.status === 200 && isFields(config.body) ? config.body : null,
-      pendingRestart: claim.pendingRestart ? reasonsOf(fieldsOf(own.body)) : null,
-      timeline: claim.timeline,
-      streaming: claim.replicationState === 'streaming' || claim.state === 'streaming',
+      pendingRestart: status.pendingRestart ? pendingRestartReasonsOf(fieldsOf(own.body)) : null,
+      timeline: status.timeline,
+      streaming: status.replicationState === 'streaming' || status.state === 'streaming',
     };
   } catch (error) {
     if (signal.aborted) throw failure('timeout', subject, error);
@@ -67,7 +67,7 @@ async function readRest(access: Access): Promise<Rest> {
 }
 
 /** Returns the reasons for a pending restart. Only Patroni 4 reports them (docs/rest_api.rst, `pending_restart_reason`). */
-function reasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
+function pendingRestartReasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
   const reasons = Object.entries(fieldsOf(own.pending_restart_reason));
   return Object.fromEntries(
     reasons.map(([name, reason]) => {
@@ -78,16 +78,16 @@ function reasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
 }
 
 /** Reads use_pg_rewind from etcd first. The member's file overrides it (docs/patroni_configuration.rst) but rarely sets it. */
-async function rewindOf(
+async function readUsesRewind(
   { engine, details, access }: ExaminedMember,
   config: Fields,
-  unread: Unread,
+  unread: ReadFailures,
 ): Promise<boolean | null> {
   const shared = fieldsOf(config.postgresql).use_pg_rewind;
   if (typeof shared === 'boolean') return shared;
   const what = `Whether ${access.member.name} uses pg_rewind`;
   if (details === null) return null;
-  const own = await unread.attempt(what, () => memberConfig(engine, details, patroniFinding));
+  const own = await unread.attempt(what, () => memberConfig(engine, details, patroniDiscovery));
   if (own?.file == null) {
     if (own !== null) unread.say(`${what}: etcd does not tell, and its own file was not found`);
     return null;
@@ -99,5 +99,5 @@ async function rewindOf(
 async function tryPatronictl(engine: Engine, id: string): Promise<PatroniFacts['patronictl']> {
   const { exitCode, output } = await engine.control.command(id, ['patronictl', 'version']);
   const lines = output.split(/\r?\n/).filter((line) => line.trim() !== '');
-  return { works: exitCode === 0, said: plain(lines.at(-1) ?? '').slice(0, 200) };
+  return { works: exitCode === 0, said: sanitizeLine(lines.at(-1) ?? '').slice(0, 200) };
 }

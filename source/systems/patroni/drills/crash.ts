@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
-import type { Control } from '../../../engine/types.ts';
+import type { ContainerControl } from '../../../engine/types.ts';
 import { effectTime } from '../../kit/drills/network-rules.ts';
-import type { Target } from '../../kit/drills/types.ts';
+import type { DrillTarget } from '../../kit/drills/types.ts';
 
 /**
  * Kills the postmaster, the postgres process whose parent is not one. Needs only a shell and /proc. Exits with 3 if
@@ -27,12 +27,12 @@ exit 3`;
  * Sends SIGKILL to the postmaster as the container's user, or else as root. Resolves with the time in epoch ms, by the
  * engine's clock if its `date` prints fractions. Throws `rejected` if there is no postmaster or it cannot be killed.
  */
-export async function crashPostgres(control: Control, target: Target): Promise<number> {
+export async function crashPostgres(control: ContainerControl, target: DrillTarget): Promise<number> {
   const before = Date.now();
   const argv = ['sh', '-c', script];
   let { exitCode, output } = await control.command(target.containerId, argv);
   if (exitCode === 1) ({ exitCode, output } = await control.command(target.containerId, argv, { user: '0' }));
   if (exitCode === 0) return effectTime(output) ?? before;
-  const why = exitCode === 3 ? 'there is none' : output.trim().split('\n').at(-1) || `exit code ${exitCode}`;
-  throw new StackError('rejected', `the postgres process of ${target.name} could not be killed: ${why}`);
+  const reason = exitCode === 3 ? 'there is none' : output.trim().split('\n').at(-1) || `exit code ${exitCode}`;
+  throw new StackError('rejected', `the postgres process of ${target.name} could not be killed: ${reason}`);
 }

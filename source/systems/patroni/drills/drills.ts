@@ -1,37 +1,37 @@
 import { byName } from '../../../base/topology.ts';
 import type { PatroniReport } from '../../../stack/report.ts';
 import {
-  aWhile,
-  type Breakable,
-  goesOn,
-  heldFor,
-  mended,
+  type DrillSupport,
+  holdFor,
+  holdUntilRecovered,
+  listOfName,
   newLeader,
-  nothingToMend,
-  only,
+  noDowntime,
+  nothingToUndo,
+  observationMs,
   sameLeader,
 } from '../../kit/drills/breakable.ts';
-import type { Seen } from '../../kit/drills/types.ts';
-import { isSync } from '../rows.ts';
-import { fitPatroni } from './fit.ts';
+import type { StackState } from '../../kit/drills/types.ts';
+import { isSyncRole } from '../rows.ts';
+import { adaptPatroniDrill } from './fit.ts';
 import { predictPatroni, readOnlyByMs } from './predict.ts';
 import { patroniSettings } from './settings.ts';
 
 /** Network faults are held longer than the default, so that the slowdown of writes becomes visible. */
-const slowFor = 20_000;
+const networkFaultMs = 20_000;
 
-export const drills: Breakable = {
+export const drills: DrillSupport = {
   roles: {
     leader: {
-      of: ({ patroni }) => only(patroni?.leader),
+      of: ({ patroni }) => listOfName(patroni?.leader),
       missing: 'no Patroni leader can be seen: wait until there is one',
     },
     sync_standby: {
-      of: ({ patroni }) => only(patroni?.members.filter((row) => isSync(row.role)).toSorted(byName)[0]?.name),
+      of: ({ patroni }) => listOfName(patroni?.members.filter((row) => isSyncRole(row.role)).toSorted(byName)[0]?.name),
       missing: 'Patroni has no sync standby: wait until it has named one, or turn synchronous_mode on',
     },
     replica: {
-      of: ({ patroni }) => only(replicaOf(patroni)),
+      of: ({ patroni }) => listOfName(replicaOf(patroni)),
       missing: 'Patroni has no replica beside the leader and the sync standby: start another member',
     },
   },
@@ -42,7 +42,7 @@ export const drills: Breakable = {
       does: 'Kills the container of the Patroni leader (SIGKILL); a replica takes over when its lease has ended.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'patroni-leader-stop',
@@ -50,7 +50,7 @@ export const drills: Breakable = {
       does: 'Stops the container of the Patroni leader in order, so that it hands over before it goes.',
       breaks: [{ fault: { kind: 'stop' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'patroni-leader-pause',
@@ -58,7 +58,7 @@ export const drills: Breakable = {
       does: 'Freezes the container of the Patroni leader; it thinks that it still leads when it wakes up.',
       breaks: [{ fault: { kind: 'pause' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'patroni-leader-partition',
@@ -66,7 +66,7 @@ export const drills: Breakable = {
       does: 'Cuts the Patroni leader from all other members by firewall, while clients on the host still reach it.',
       breaks: [{ fault: { kind: 'partition', from: 'all' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'patroni-leader-isolate',
@@ -74,7 +74,7 @@ export const drills: Breakable = {
       does: 'Takes the Patroni leader off its network; nobody reaches it, clients neither.',
       breaks: [{ fault: { kind: 'isolate' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'patroni-postgres-crash',
@@ -82,7 +82,7 @@ export const drills: Breakable = {
       does: 'Kills the postgres process of the Patroni leader; Patroni starts it again in place, without a failover.',
       breaks: [{ fault: { kind: 'crash' }, target: 'patroni.leader' }],
       expects: { patroni: sameLeader },
-      ...nothingToMend,
+      ...nothingToUndo,
     },
     {
       id: 'patroni-switchover',
@@ -90,7 +90,7 @@ export const drills: Breakable = {
       does: 'Asks Patroni to switch over: the leader hands over to a replica in order.',
       breaks: [{ fault: { kind: 'patroni-switchover' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...nothingToMend,
+      ...nothingToUndo,
     },
     {
       id: 'patroni-failover',
@@ -98,15 +98,15 @@ export const drills: Breakable = {
       does: 'Asks Patroni to fail over to the sync standby, as a person would who gave the leader up.',
       breaks: [{ fault: { kind: 'patroni-failover' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
-      ...nothingToMend,
+      ...nothingToUndo,
     },
     {
       id: 'patroni-replica-kill',
       label: 'kill replica',
       does: 'Kills a replica that no commit waits for; writes go on.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.replica' }],
-      expects: { patroni: goesOn },
-      ...heldFor(aWhile),
+      expects: { patroni: noDowntime },
+      ...holdFor(observationMs),
     },
     {
       id: 'patroni-standby-kill',
@@ -114,15 +114,15 @@ export const drills: Breakable = {
       does: 'Kills the sync standby; commits wait until Patroni has given its place to another.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }],
       expects: { patroni: sameLeader },
-      ...heldFor(aWhile),
+      ...holdFor(observationMs),
     },
     {
       id: 'slow-network',
       label: 'slow network',
       does: 'Answers of the sync standby take 100 ms longer, so that every commit waits for them.',
       breaks: [{ fault: { kind: 'delay', ms: 100, jitterMs: 20 }, target: 'patroni.sync_standby' }],
-      expects: { patroni: goesOn },
-      ...heldFor(slowFor),
+      expects: { patroni: noDowntime },
+      ...holdFor(networkFaultMs),
     },
     {
       id: 'network-loss',
@@ -130,20 +130,22 @@ export const drills: Breakable = {
       does: 'The sync standby loses 20 % of its packets, so that commits wait for what is sent again.',
       breaks: [{ fault: { kind: 'loss', percent: 20 }, target: 'patroni.sync_standby' }],
       expects: { patroni: sameLeader },
-      ...heldFor(slowFor),
+      ...holdFor(networkFaultMs),
     },
     {
       id: 'network-rate',
       label: 'narrow network',
       does: 'The sync standby sends at most 256 kbit/s.',
       breaks: [{ fault: { kind: 'rate', kbit: 256 }, target: 'patroni.sync_standby' }],
-      expects: { patroni: goesOn },
-      ...heldFor(slowFor),
+      expects: { patroni: noDowntime },
+      ...holdFor(networkFaultMs),
     },
   ],
-  obstacles: maintenance,
-  adapt: fitPatroni,
-  lastFacts: async (access) => ({ leaseLeftMs: await (await import('../ask/leader-key.ts')).leaseLeft(access) }),
+  obstacles: findDrillObstacles,
+  adapt: adaptPatroniDrill,
+  lastFacts: async (access) => ({
+    leaseLeftMs: await (await import('../ask/leader-key.ts')).readLeaderLeaseMs(access),
+  }),
   predict: predictPatroni,
   stopsByMs: (seen) => readOnlyByMs(patroniSettings(seen)),
 };
@@ -151,19 +153,19 @@ export const drills: Breakable = {
 /** Picks a replica that no commit waits for. In quorum mode no single replica is required, so it picks the last one. */
 function replicaOf(patroni: PatroniReport | null): string | null {
   const replicas = (patroni?.members ?? []).filter((row) => row.name !== patroni?.leader && row.role !== null);
-  const free = replicas.filter((row) => !isSync(row.role)).toSorted(byName)[0];
-  if (free !== undefined) return free.name;
+  const asyncReplica = replicas.filter((row) => !isSyncRole(row.role)).toSorted(byName)[0];
+  if (asyncReplica !== undefined) return asyncReplica.name;
   return patroni?.syncMode === 'quorum' && replicas.length > 1
     ? (replicas.toSorted(byName).at(-1)?.name ?? null)
     : null;
 }
 
-function maintenance({ snapshot, report }: Seen): readonly string[] {
-  const said: string[] = [];
-  if (report.patroni?.paused) said.push('Patroni is in maintenance mode and fails nothing over: resume it first');
+function findDrillObstacles({ snapshot, report }: StackState): readonly string[] {
+  const obstacles: string[] = [];
+  if (report.patroni?.paused) obstacles.push('Patroni is in maintenance mode and fails nothing over: resume it first');
   const scheduled = (snapshot.patroni ?? [])
     .map((member) => member.reading.value?.cluster?.scheduledSwitchover ?? null)
     .find((plan) => plan !== null);
-  if (scheduled) said.push(`a switchover of Patroni is scheduled for ${scheduled.at}: cancel it, or wait for it`);
-  return said;
+  if (scheduled) obstacles.push(`a switchover of Patroni is scheduled for ${scheduled.at}: cancel it, or wait for it`);
+  return obstacles;
 }

@@ -1,23 +1,23 @@
-import type { Drill, Expectation, Facts, Seen } from '../../kit/drills/types.ts';
-import { isSync } from '../rows.ts';
+import type { Drill, DrillFacts, Expectation, StackState } from '../../kit/drills/types.ts';
+import { isSyncRole } from '../rows.ts';
 import { patroniSettings } from './settings.ts';
 
 /** Adapts a drill to the cluster's durability settings, its sync standby (if any) and the kernel's capabilities. */
-export function fitPatroni(drill: Drill, seen: Seen, facts: Facts): Drill {
-  const changed = withoutStandby(facts.netem === false ? withoutNetem(drill) : drill, seen);
+export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillFacts): Drill {
+  const changed = withoutStandby(facts.netem === false ? withoutNetem(drill) : drill, state);
   const { patroni } = changed.expects;
   if (patroni === undefined) return changed;
   return {
     ...changed,
-    expects: { ...changed.expects, patroni: promised(patroni, changed, patroniSettings(seen), seen) },
+    expects: { ...changed.expects, patroni: adaptExpectation(patroni, changed, patroniSettings(state), state) },
   };
 }
 
-function promised(
+function adaptExpectation(
   expectation: Expectation,
   drill: Drill,
   settings: ReturnType<typeof patroniSettings>,
-  seen: Seen,
+  state: StackState,
 ): Expectation {
   // Without synchronous replication, an acknowledged write may exist only on the leader.
   const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;
@@ -25,7 +25,7 @@ function promised(
     return { ...expectation, loss, change: 'same-leader', outage: 'none' };
   }
   const crash = drill.breaks.some(({ fault }) => fault.kind === 'crash');
-  const alone = (seen.snapshot.patroni?.length ?? 0) < 2;
+  const alone = (state.snapshot.patroni?.length ?? 0) < 2;
   if (crash && settings.primaryStartTimeoutMs === 0 && !alone) return { ...expectation, loss, change: 'new-leader' };
   return { ...expectation, loss };
 }
@@ -50,10 +50,10 @@ function withoutNetem(drill: Drill): Drill {
 }
 
 /** With asynchronous replication a slow standby has no visible effect, so the fault targets the leader instead. */
-function withoutStandby(drill: Drill, { report }: Seen): Drill {
+function withoutStandby(drill: Drill, { report }: StackState): Drill {
   const { patroni } = report;
   const slows = drill.breaks.every(({ fault }) => ['delay', 'loss', 'rate'].includes(fault.kind));
-  if (!slows || patroni === null || patroni.syncMode !== 'off' || patroni.members.some((row) => isSync(row.role))) {
+  if (!slows || patroni === null || patroni.syncMode !== 'off' || patroni.members.some((row) => isSyncRole(row.role))) {
     return drill;
   }
   return {

@@ -1,10 +1,16 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
-import { choreDeadlineMs, type LedgerStore, type Line, readDeadlineMs, wayTo } from '../../kit/drills/ledger-store.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
+import {
+  finalReadTimeoutMs,
+  type LedgerConnection,
+  type LedgerStore,
+  ledgerAccessOf,
+  ledgerRequestTimeoutMs,
+} from '../../kit/drills/ledger-store.ts';
 import { codeOf, failure, socketFailure } from '../../kit/failures.ts';
-import { explainPostgres, openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
+import { classifyPostgresError, openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
 import { isWritable, markersOn, maxMarkersPerDelete } from '../markers.ts';
 
 /** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
@@ -12,33 +18,35 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
   const prefix = `${run}:`;
 
   const onPrimary = async <T>(
-    way: Access,
+    memberAccess: Access,
     work: (client: PostgresClient) => Promise<T>,
-    deadlineMs = choreDeadlineMs,
+    timeoutMs = ledgerRequestTimeoutMs,
   ): Promise<T | null> => {
-    const subject = subjectOf(`Postgres of ${way.member.name}`, way.postgres?.endpoint ?? null);
-    const client = openClient(way);
+    const subject = subjectOf(`Postgres of ${memberAccess.member.name}`, memberAccess.postgres?.endpoint ?? null);
+    const client = openMemberPostgresClient(memberAccess);
     try {
-      const asked = isWritable(client).then((writable) => (writable ? work(client) : null));
-      return await withinDeadline(asked, deadlineMs, subject);
+      const request = isWritable(client).then((writable) => (writable ? work(client) : null));
+      return await withMemberTimeout(request, timeoutMs, subject);
     } catch (error) {
-      throw error instanceof StackError ? error : (explainPostgres(error, subject) ?? socketFailure(subject, error));
+      throw error instanceof StackError
+        ? error
+        : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
     } finally {
       client.close();
     }
   };
   /** Runs `work` on the first writable member, trying them in list order. */
-  const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, deadlineMs?: number): Promise<T> => {
-    let last: unknown = null;
-    for (const way of access) {
+  const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, timeoutMs?: number): Promise<T> => {
+    let lastError: unknown = null;
+    for (const memberAccess of access) {
       try {
-        const result = await onPrimary(way, async (client) => ({ value: await work(client) }), deadlineMs);
+        const result = await onPrimary(memberAccess, async (client) => ({ value: await work(client) }), timeoutMs);
         if (result !== null) return result.value;
       } catch (error) {
-        last = error;
+        lastError = error;
       }
     }
-    throw last ?? new StackError('rejected', 'No Postgres is writable');
+    throw lastError ?? new StackError('rejected', 'No Postgres is writable');
   };
 
   return {
@@ -46,7 +54,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
     spread: false,
     // A backend that waits for a standby does not notice a disconnect, and the shipped stack allows 50 connections.
     mostHung: 30,
-    connect: (member) => openLine(wayTo(access, member), prefix),
+    connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), prefix),
     prepare: () => onAnyPrimary((client) => confirmWrite(client, 'cannot send test writes to PostgreSQL')),
     database: () =>
       onAnyPrimary(async (client) => {
@@ -54,28 +62,32 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
         return row?.name;
       }),
     async read(member) {
-      const ids = await onPrimary(wayTo(access, member), (client) => readIds(client, prefix), readDeadlineMs);
+      const ids = await onPrimary(
+        ledgerAccessOf(access, member),
+        (client) => readIds(client, prefix),
+        finalReadTimeoutMs,
+      );
       if (ids === null) throw failure('rejected', `Postgres of ${member}`, undefined, 'it is not writable');
       return ids;
     },
     durability: () => onAnyPrimary(durabilityOf),
     async clean() {
-      const left = await onAnyPrimary((client) => markersOn(client).list('ledger', prefix), readDeadlineMs);
+      const remaining = await onAnyPrimary((client) => markersOn(client).list('ledger', prefix), finalReadTimeoutMs);
       await onAnyPrimary(
         async (client) => {
           const markers = markersOn(client);
           // Only the last commit needs to wait for standbys, because it covers all earlier ones.
           await client.query('set synchronous_commit = local');
-          for (let first = 0; first < left.length; first += maxMarkersPerDelete) {
-            await markers.delete(left.slice(first, first + maxMarkersPerDelete));
+          for (let first = 0; first < remaining.length; first += maxMarkersPerDelete) {
+            await markers.delete(remaining.slice(first, first + maxMarkersPerDelete));
           }
           await dropLegacyTable(client, `ledger_${run}`);
           await client.query('reset synchronous_commit');
-          if (left.length > 0) await confirmWrite(client, 'the removal of the test writes was not confirmed');
+          if (remaining.length > 0) await confirmWrite(client, 'the removal of the test writes was not confirmed');
           const { length } = await markers.list('ledger', prefix);
           if (length > 0) throw new StackError('rejected', `${length} test writes were committed during the clean-up`);
         },
-        choreDeadlineMs + left.length * cleanMsPerMarker,
+        ledgerRequestTimeoutMs + remaining.length * cleanMsPerMarker,
       );
     },
   };
@@ -103,7 +115,7 @@ export async function dropLegacyTable(
   });
 }
 
-export function openClient({ member, postgres }: Access): PostgresClient {
+export function openMemberPostgresClient({ member, postgres }: Access): PostgresClient {
   if (postgres?.endpoint) return openPostgresClient(postgres.endpoint, postgres);
   throw failure('unreachable', `Postgres of ${member.name}`, undefined, 'no published port, no address');
 }
@@ -120,23 +132,23 @@ async function readIds(client: PostgresClient, prefix: string): Promise<Readonly
   return new Set(markers.map(({ text }) => text.slice(prefix.length)));
 }
 
-type Settings = { readonly commit: string; readonly standbys: string; readonly fsync: string };
+type DurabilitySettings = { readonly commit: string; readonly standbys: string; readonly fsync: string };
 
 async function durabilityOf(client: PostgresClient): Promise<string> {
-  const [row] = await client.query<Settings>(
+  const [row] = await client.query<DurabilitySettings>(
     `select current_setting('synchronous_commit') as commit, current_setting('synchronous_standby_names') as standbys,
       current_setting('fsync') as fsync`,
   );
   const { commit, standbys, fsync } = row ?? { commit: 'unknown', standbys: '', fsync: 'on' };
   const waits = standbys !== '' && !['off', 'local'].includes(commit);
-  const said = waits
+  const description = waits
     ? `synchronous: ${commit}, ${standbys}`
     : `asynchronous: the last commits may be lost${commit === 'off' ? '; synchronous_commit off' : ''}`;
-  return fsync === 'on' ? said : `${said}; fsync ${fsync}`;
+  return fsync === 'on' ? description : `${description}; fsync ${fsync}`;
 }
 
-function openLine(way: Access, prefix: string): Line {
-  const client = openClient(way);
+function openLedgerConnection(memberAccess: Access, prefix: string): LedgerConnection {
+  const client = openMemberPostgresClient(memberAccess);
   const markers = markersOn(client);
   return {
     check: () => isWritable(client),

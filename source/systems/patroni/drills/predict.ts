@@ -1,152 +1,188 @@
-import { elected, election, etcdLoss, usualElectionMs } from '../../etcd/drills/predict.ts';
-import { isSilent, takesAway } from '../../kit/drills/fault-kinds.ts';
-import { networkTrouble } from '../../kit/drills/prediction-network.ts';
+import { defaultElectionTimeoutMs, etcdElectionStep, etcdLoss, etcdReelectionStep } from '../../etcd/drills/predict.ts';
+import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
+import { predictNetworkFaults } from '../../kit/drills/prediction-network.ts';
 import {
-  goesOn,
-  mending,
+  formatSecondsRange,
+  healingStep,
+  type PredictionInput,
+  type PredictionStep,
   predictionOf,
-  type Question,
-  type Step,
-  seconds,
-  step,
+  predictionStep,
+  predictNoDowntime,
 } from '../../kit/drills/prediction-steps.ts';
 import type { Fault, Prediction } from '../../kit/drills/types.ts';
-import { standbyLoss } from './predict-standby.ts';
+import { predictStandbyLoss } from './predict-standby.ts';
 import { patroniSettings } from './settings.ts';
 
-type Settings = ReturnType<typeof patroniSettings>;
+type PredictionSettings = ReturnType<typeof patroniSettings>;
 
 /** etcd checks for expired leases twice a second (etcd server/lease/lessor.go, revokeExpiredLeases). */
-const expiryMs = 500;
+const leaseCheckMs = 500;
 /** A candidate queries the other members' state and waits this long for an unresponsive one (patroni/ha.py). */
-const askMs = 2000;
-const promote = step(500, 2000, '0.5–2 s to promote');
+const peerQueryTimeoutMs = 2000;
+const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 
 /** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
-export function predictPatroni(question: Question): Prediction {
+export function predictPatroni(question: PredictionInput): Prediction {
   const { broken, seen } = question;
   const settings = patroniSettings(seen);
   const leader = broken.filter(({ system, name }) => system === 'patroni' && name === seen.report.patroni?.leader);
   const etcd = etcdLoss(question);
-  if (!etcd.stands) return withoutEtcd(settings, question);
-  const fatal = leader.map(({ fault }) => fault).find(isFatal);
-  if (fatal !== undefined) return lost(fatal, settings, question, etcd.leader !== null);
+  if (!etcd.stands) return predictEtcdOutage(settings, question);
+  const fatal = leader.map(({ fault }) => fault).find(losesLease);
+  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, question, etcd.leader !== null);
   const kinds = leader.map(({ fault }) => fault.kind);
   if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover')) return predictionOf(handover);
-  if (kinds.includes('crash')) return crash(settings, question);
-  const standby = standbyLoss(question, settings);
+  if (kinds.includes('crash')) return predictCrash(settings, question);
+  const standby = predictStandbyLoss(question, settings);
   if (standby !== null) return standby;
   const sync = settings.synchronousMode !== 'off' && leader.length === 0;
-  const network = networkTrouble(
+  const network = predictNetworkFaults(
     broken.filter(({ system }) => system === 'patroni'),
     sync ? 'confirmations of the standby' : 'answers',
   );
   if (network !== null) return network;
   if (etcd.leader !== null) {
-    return goesOn(
-      `Patroni keeps its leader: it asks another etcd, and has ${seconds(settings.retryTimeoutMs)} for that`,
+    return predictNoDowntime(
+      `Patroni keeps its leader: it asks another etcd, and has ${formatSecondsRange(settings.retryTimeoutMs)} for that`,
     );
   }
   return broken.some(({ system }) => system === 'patroni')
-    ? goesOn('no commit waits for this member, so writes go on')
-    : goesOn('Patroni keeps its leader, so writes go on');
+    ? predictNoDowntime('no commit waits for this member, so writes go on')
+    : predictNoDowntime('Patroni keeps its leader, so writes go on');
 }
 
 /** Whether the fault stops the leader from renewing its lease. A partition from only the replicas or Redis does not. */
-const isFatal = (fault: Fault): boolean =>
-  takesAway(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
+const losesLease = (fault: Fault): boolean =>
+  makesUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
 
 const handover = [
-  step(300, 3000, 'Postgres is stopped in order and its key given away, which takes 0.3–3 s and waits for no lease'),
-  step(0, 2000, 'up to 2 s to promote'),
+  predictionStep(
+    300,
+    3000,
+    'Postgres is stopped in order and its key given away, which takes 0.3–3 s and waits for no lease',
+  ),
+  predictionStep(0, 2000, 'up to 2 s to promote'),
 ];
 
-function lost(fault: Fault, settings: Settings, question: Question, etcdToo: boolean): Prediction {
+function predictLeaderLoss(
+  fault: Fault,
+  settings: PredictionSettings,
+  question: PredictionInput,
+  isEtcdLeaderLost: boolean,
+): Prediction {
   if (question.seen.report.patroni?.members.length === 1) {
-    return predictionOf([step(0, 0, 'there is no other member'), mending(question), started]);
+    return predictionOf([predictionStep(0, 0, 'there is no other member'), healingStep(question), restartStep]);
   }
   if (fault.kind === 'stop' || fault.kind === 'restart') return predictionOf(handover);
-  const silent = isSilent(fault);
-  const asks = step(0, askMs, `up to 2 s to ask the ${silent ? 'silent' : 'dead'} leader for its state`);
-  const lease = etcdToo ? renewedLease(settings, question) : [leaseOf(fault, settings, question)];
-  const demotes = `the old primary steps down by itself within ${seconds(settings.retryTimeoutMs + settings.loopWaitMs)}`;
-  const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [step(0, 0, demotes)] : [];
-  const parts = [...lease, step(0, expiryMs, 'etcd notices that within 0.5 s'), asks, promote, ...cut];
-  return predictionOf([...assumed(settings), ...parts]);
+  const silent = isSilentFault(fault);
+  const peerQuery = predictionStep(
+    0,
+    peerQueryTimeoutMs,
+    `up to 2 s to ask the ${silent ? 'silent' : 'dead'} leader for its state`,
+  );
+  const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, question) : [leaseExpiryStep(fault, settings, question)];
+  const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
+  const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [predictionStep(0, 0, demotes)] : [];
+  const parts = [
+    ...lease,
+    predictionStep(0, leaseCheckMs, 'etcd notices that within 0.5 s'),
+    peerQuery,
+    promote,
+    ...cut,
+  ];
+  return predictionOf([...assumedDefaultsNote(settings), ...parts]);
 }
 
 /** The lease is renewed once per cycle, so up to one cycle of it has already elapsed. */
-function leaseOf(fault: Fault, { ttlMs, loopWaitMs }: Settings, { facts }: Question): Step {
-  const whole = [Math.max(0, ttlMs - loopWaitMs), ttlMs] as const;
-  const [from, to] = narrowed(whole, facts.leaseLeftMs ?? null);
+function leaseExpiryStep(
+  fault: Fault,
+  { ttlMs, loopWaitMs }: PredictionSettings,
+  { facts }: PredictionInput,
+): PredictionStep {
+  const fullRange = [Math.max(0, ttlMs - loopWaitMs), ttlMs] as const;
+  const [from, to] = narrowLeaseRange(fullRange, facts.leaseLeftMs ?? null);
   const after =
     fault.kind === 'kill' ? 'after the kill' : fault.kind === 'pause' ? 'after the freeze' : 'after the cut';
-  const rule = `the lease of ${seconds(ttlMs)} is renewed every ${seconds(loopWaitMs)}`;
-  const known = from === whole[0] && to === whole[1] ? '' : `and has ${seconds(facts.leaseLeftMs ?? 0)} left, `;
-  return step(from, to, `${rule}, ${known}so it ends ${seconds(from, to)} ${after}`);
+  const rule = `the lease of ${formatSecondsRange(ttlMs)} is renewed every ${formatSecondsRange(loopWaitMs)}`;
+  const known =
+    from === fullRange[0] && to === fullRange[1] ? '' : `and has ${formatSecondsRange(facts.leaseLeftMs ?? 0)} left, `;
+  return predictionStep(from, to, `${rule}, ${known}so it ends ${formatSecondsRange(from, to)} ${after}`);
 }
 
 /** Narrows the range by the lease time left, which etcd rounds down to seconds. Not if a renewal may precede the fault. */
-function narrowed([from, to]: readonly [number, number], leftMs: number | null): readonly [number, number] {
+function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number | null): readonly [number, number] {
   if (leftMs === null || leftMs < from + 1000 || leftMs > to) return [from, to];
   return [Math.max(from, leftMs - 1000), Math.min(to, leftMs + 1000)];
 }
 
 /** A new etcd leader resets every lease to its full ttl plus an election timeout (etcd server/lease/lessor.go, Promote). */
-function renewedLease({ ttlMs }: Settings, { facts }: Question): readonly Step[] {
-  const { etcdElectionMs = usualElectionMs } = facts;
-  const text = `the new etcd leader gives the lease its whole ${seconds(ttlMs)} again, and ${seconds(etcdElectionMs)}`;
-  return [election(etcdElectionMs), step(ttlMs, ttlMs + etcdElectionMs, text)];
+function renewedLeaseSteps({ ttlMs }: PredictionSettings, { facts }: PredictionInput): readonly PredictionStep[] {
+  const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
+  const text = `the new etcd leader gives the lease its whole ${formatSecondsRange(ttlMs)} again, and ${formatSecondsRange(etcdElectionMs)}`;
+  return [etcdElectionStep(etcdElectionMs), predictionStep(ttlMs, ttlMs + etcdElectionMs, text)];
 }
 
 /** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
-function crash(settings: Settings, { seen }: Question): Prediction {
+function predictCrash(settings: PredictionSettings, { seen }: PredictionInput): Prediction {
   const { loopWaitMs, primaryStartTimeoutMs, synchronousMode } = settings;
-  const notices = step(0, loopWaitMs, `Patroni notices in its next loop, within ${seconds(loopWaitMs)}`);
+  const notices = predictionStep(
+    0,
+    loopWaitMs,
+    `Patroni notices in its next loop, within ${formatSecondsRange(loopWaitMs)}`,
+  );
   const others = (seen.report.patroni?.members.length ?? 0) > 1;
   if (primaryStartTimeoutMs === 0 && others) {
     return predictionOf([
-      ...assumed(settings),
+      ...assumedDefaultsNote(settings),
       notices,
-      step(0, 0, 'primary_start_timeout is 0, so it hands over'),
+      predictionStep(0, 0, 'primary_start_timeout is 0, so it hands over'),
       ...handover,
     ]);
   }
   // A standby reconnects after wal_retrieve_retry_interval (default 5 s), unless Patroni drops it sooner.
   const waitMs = Math.min(5000, loopWaitMs + 1000);
-  const again = step(0, waitMs, `up to ${seconds(waitMs)} until a sync standby confirms again`);
-  const place = step(300, 3000, 'and starts Postgres again in place, 0.3–3 s with its recovery; no failover');
-  return predictionOf([...assumed(settings), notices, place, ...(synchronousMode !== 'off' && others ? [again] : [])]);
+  const again = predictionStep(0, waitMs, `up to ${formatSecondsRange(waitMs)} until a sync standby confirms again`);
+  const place = predictionStep(300, 3000, 'and starts Postgres again in place, 0.3–3 s with its recovery; no failover');
+  return predictionOf([
+    ...assumedDefaultsNote(settings),
+    notices,
+    place,
+    ...(synchronousMode !== 'off' && others ? [again] : []),
+  ]);
 }
 
-const started = step(500, 5000, 'then Patroni takes its key again and starts Postgres, within 5 s');
+const restartStep = predictionStep(500, 5000, 'then Patroni takes its key again and starts Postgres, within 5 s');
 
 /** Connecting to a dead etcd member costs Patroni a second, and it retries some of them to refresh the member list. */
-const deadMembers = 4000;
+const deadEtcdConnectMs = 4000;
 /** Time for the last attempt to overrun and for Postgres to stop. */
-const steppingDown = 2000;
+const demotionMs = 2000;
 
 /**
  * Upper bound in ms until a leader without etcd is read-only. It retries for retry_timeout, after a full cycle and a
  * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
-export const readOnlyByMs = ({ loopWaitMs, retryTimeoutMs }: Pick<Settings, 'loopWaitMs' | 'retryTimeoutMs'>): number =>
-  loopWaitMs + retryTimeoutMs / 3 + deadMembers + retryTimeoutMs + steppingDown;
+export const readOnlyByMs = ({
+  loopWaitMs,
+  retryTimeoutMs,
+}: Pick<PredictionSettings, 'loopWaitMs' | 'retryTimeoutMs'>): number =>
+  loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
-function withoutEtcd(settings: Settings, question: Question): Prediction {
+function predictEtcdOutage(settings: PredictionSettings, question: PredictionInput): Prediction {
   const { loopWaitMs, failsafe } = settings;
-  if (failsafe) return goesOn('failsafe_mode keeps the leader while every member answers it');
+  if (failsafe) return predictNoDowntime('failsafe_mode keeps the leader while every member answers it');
   return predictionOf([
-    ...assumed(settings),
-    step(0, 0, `without etcd the leader goes read-only within ${seconds(readOnlyByMs(settings))}`),
-    mending(question),
-    elected(question.facts.etcdElectionMs ?? usualElectionMs),
-    step(0, loopWaitMs, `Patroni sees that in its next loop, within ${seconds(loopWaitMs)}`),
-    started,
+    ...assumedDefaultsNote(settings),
+    predictionStep(0, 0, `without etcd the leader goes read-only within ${formatSecondsRange(readOnlyByMs(settings))}`),
+    healingStep(question),
+    etcdReelectionStep(question.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
+    predictionStep(0, loopWaitMs, `Patroni sees that in its next loop, within ${formatSecondsRange(loopWaitMs)}`),
+    restartStep,
   ]);
 }
 
-const assumed = ({ assumed: guessed }: Settings): readonly Step[] =>
-  guessed ? [step(0, 0, 'Patroni does not tell its settings, so its defaults are assumed')] : [];
+const assumedDefaultsNote = ({ assumed: guessed }: PredictionSettings): readonly PredictionStep[] =>
+  guessed ? [predictionStep(0, 0, 'Patroni does not tell its settings, so its defaults are assumed')] : [];

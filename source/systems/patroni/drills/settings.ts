@@ -1,18 +1,18 @@
 import type { PatroniSettings } from '../../../base/usage.ts';
-import type { Seen } from '../../kit/drills/types.ts';
+import type { StackState } from '../../kit/drills/types.ts';
 import { parseSettings } from '../ask/settings.ts';
 
 /** Used when no member reports its settings. */
 const defaults = parseSettings({}) as PatroniSettings;
 
 /** Returns the settings reported by the leader, or else by any member. The synchronous mode is the observed one. */
-export function patroniSettings({ snapshot, report }: Seen): PatroniSettings & { readonly assumed: boolean } {
+export function patroniSettings({ snapshot, report }: StackState): PatroniSettings & { readonly assumed: boolean } {
   const members = snapshot.patroni ?? [];
-  const told = members
+  const reported = members
     .toSorted((a, b) => Number(b.name === report.patroni?.leader) - Number(a.name === report.patroni?.leader))
     .map((member) => member.reading.value?.settings ?? null)
     .find((settings) => settings !== null);
-  const settings = told ?? defaults;
+  const settings = reported ?? defaults;
   const synchronousMode = report.patroni?.syncMode ?? settings.synchronousMode;
-  return { ...settings, synchronousMode, assumed: told === undefined };
+  return { ...settings, synchronousMode, assumed: reported === undefined };
 }

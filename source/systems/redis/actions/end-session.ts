@@ -1,18 +1,22 @@
 import { StackError } from '../../../base/errors.ts';
-import { plain } from '../../../base/format.ts';
-import { leaveIt, previewOf, refusal } from '../../kit/preview.ts';
-import type { Action, ActionMeans, Target } from '../../kit/types.ts';
+import { sanitizeLine } from '../../../base/format.ts';
+import { cancelChoice, previewOf, refusedPreview } from '../../kit/preview.ts';
+import type { Action, ActionDependencies, Target } from '../../kit/types.ts';
 import { openRedisSession } from '../ask/session.ts';
 import { parseClients } from '../clients/sessions.ts';
 
-const deadlineMs = 3_000;
+const timeoutMs = 3_000;
 
-async function ask(means: ActionMeans, target: Target, command: readonly [string, ...string[]]): Promise<unknown> {
-  const way = (await means.access()).find(
+async function sendCommand(
+  means: ActionDependencies,
+  target: Target,
+  command: readonly [string, ...string[]],
+): Promise<unknown> {
+  const connection = (await means.access()).find(
     ({ member }) => member.system === 'redis' && member.name === (target.member ?? target.name),
   );
-  if (way === undefined) throw new StackError('precondition', `${target.name} is not here any more`);
-  const session = openRedisSession(way, deadlineMs);
+  if (connection === undefined) throw new StackError('precondition', `${target.name} is not here any more`);
+  const session = openRedisSession(connection, timeoutMs);
   try {
     const [reply] = await session.ask([...command]);
     return reply;
@@ -33,27 +37,27 @@ export const endSession: Action = {
   unavailable: ({ member, name }, { report }) =>
     report.redis?.members.find((row) => row.name === (member ?? name))?.reading === 'ok' ? null : 'it does not answer',
   async preview({ targets: [target], input, means }) {
-    if (target === undefined || !/^\d{1,15}$/.test(input)) return refusal('a client is a number: its id');
-    const clients = parseClients(String(await ask(means, target, ['client', 'list'])));
+    if (target === undefined || !/^\d{1,15}$/.test(input)) return refusedPreview('a client is a number: its id');
+    const clients = parseClients(String(await sendCommand(means, target, ['client', 'list'])));
     const client = clients.find(({ id }) => id === input);
     if (client === undefined) {
-      return refusal(
+      return refusedPreview(
         `${target.name} has no client ${input}: it has left, or is a replica, a Sentinel or paws-top itself`,
       );
     }
-    const called = client.application === '' ? '' : `, as "${plain(client.application)}"`;
+    const nameSuffix = client.application === '' ? '' : `, as "${sanitizeLine(client.application)}"`;
     return previewOf({
       effects: [
-        `${plain(client.user) || 'Somebody'} is connected from ${client.address ?? 'its container'}${called}.`,
+        `${sanitizeLine(client.user) || 'Somebody'} is connected from ${client.address ?? 'its container'}${nameSuffix}.`,
         'What it has begun is undone, and it has to connect anew.',
       ],
       literal: [`CLIENT KILL ID ${input}`],
-      choices: [{ id: 'end', label: 'end the session' }, leaveIt],
+      choices: [{ id: 'end', label: 'end the session' }, cancelChoice],
     });
   },
   async run({ targets: [target], input, means }) {
     if (target === undefined) throw new StackError('internal', 'nobody is meant');
-    const ended = Number(await ask(means, target, ['client', 'kill', 'id', input]));
+    const ended = Number(await sendCommand(means, target, ['client', 'kill', 'id', input]));
     return ended === 1 ? `the session ${input} has ended` : `the session ${input} had ended before`;
   },
 };

@@ -1,32 +1,32 @@
 import { StackError } from '../../../base/errors.ts';
-import { mostNamed } from '../../../base/members.ts';
+import { mostFrequent } from '../../../base/members.ts';
 import type { Access } from '../../../engine/types.ts';
-import { twice, until } from '../../kit/until.ts';
+import { pollUntil, retryOnce } from '../../kit/until.ts';
 import {
-  failsOver,
-  follow,
-  masterSeen,
-  type Node,
-  type Nodes,
+  isFailoverInProgress,
+  makeReplicaOf,
+  monitoredMasterName,
+  monitoredRedisNodes,
   nodeAt,
-  openNodes,
+  openRedisNodes,
   priorityOf,
+  type RedisNodeHandle,
+  type RedisNodeHandles,
+  readSentinelMasterAddress,
   replicationOf,
   setPriority,
-  watchedName,
-  watchedNodes,
 } from './nodes.ts';
 
 /** The journal's undo entry for the temporary changes made by a planned switchover. */
-export type RedisSettle = {
+export type RedisSwitchoverUndo = {
   readonly op: 'redis-settle';
   readonly name: string;
   readonly priorities: readonly { readonly member: string; readonly priority: number }[];
 };
 
 /** Builds the undo entry from each Redis server's `replica-priority`. @throws StackError if a server does not answer */
-export async function redisSwitchoverUndo(access: readonly Access[]): Promise<RedisSettle> {
-  const nodes = openNodes(access);
+export async function redisSwitchoverUndo(access: readonly Access[]): Promise<RedisSwitchoverUndo> {
+  const nodes = openRedisNodes(access);
   try {
     return { op: 'redis-settle', name: 'replica-priority', priorities: await readPriorities(nodes.redis) };
   } finally {
@@ -34,9 +34,9 @@ export async function redisSwitchoverUndo(access: readonly Access[]): Promise<Re
   }
 }
 
-export async function readPriorities(redis: readonly Node[]): Promise<RedisSettle['priorities']> {
+export async function readPriorities(redis: readonly RedisNodeHandle[]): Promise<RedisSwitchoverUndo['priorities']> {
   return Promise.all(
-    redis.map(async (node) => ({ member: node.member.name, priority: await twice(() => priorityOf(node)) })),
+    redis.map(async (node) => ({ member: node.member.name, priority: await retryOnce(() => priorityOf(node)) })),
   );
 }
 
@@ -45,15 +45,18 @@ export async function readPriorities(redis: readonly Node[]): Promise<RedisSettl
  * Idempotent. Resolves with a summary of the changes, or null if there were none.
  * @throws StackError if a member could not be reached, after the other members have been repaired
  */
-export async function settleRedis(settle: RedisSettle, access: readonly Access[]): Promise<string | null> {
-  const nodes = openNodes(access);
+export async function cleanUpRedisSwitchover(
+  settle: RedisSwitchoverUndo,
+  access: readonly Access[],
+): Promise<string | null> {
+  const nodes = openRedisNodes(access);
   try {
     const known = nodes.redis.filter(({ member }) => settle.priorities.some((entry) => entry.member === member.name));
-    const masterName = await watchedName(nodes.sentinels).catch(ignoreSilence);
+    const masterName = await monitoredMasterName(nodes.sentinels).catch(ignoreStackError);
     const demoted = masterName === null ? [] : await demoteSecondMasters(nodes, masterName);
     // Unpause only after the demotion, so that a second master does not accept the paused writes.
     await Promise.all(known.map(({ session }) => session.ask(['client', 'unpause']).catch(() => undefined)));
-    const done = [...demoted, ...(await putBack(known, settle.priorities))];
+    const done = [...demoted, ...(await restoreReplicaPriorities(known, settle.priorities))];
     return done.length === 0 ? null : done.join(', ');
   } finally {
     nodes.close();
@@ -61,9 +64,9 @@ export async function settleRedis(settle: RedisSettle, access: readonly Access[]
 }
 
 /** Restores priorities and returns one message per change. @throws StackError for the first failure, after trying all */
-export async function putBack(
-  redis: readonly Node[],
-  priorities: RedisSettle['priorities'],
+export async function restoreReplicaPriorities(
+  redis: readonly RedisNodeHandle[],
+  priorities: RedisSwitchoverUndo['priorities'],
 ): Promise<readonly string[]> {
   const put = await Promise.allSettled(
     priorities.map(async ({ member, priority }) => {
@@ -82,46 +85,50 @@ export async function putBack(
 }
 
 /** Waits for a running failover to end: it cannot be aborted, and the resulting roles are known only afterwards. */
-async function failoverOver({ sentinels }: Nodes, masterName: string): Promise<void> {
+async function waitForFailoverEnd({ sentinels }: RedisNodeHandles, masterName: string): Promise<void> {
   const over = async (): Promise<true | null> => {
-    const busy = await Promise.all(sentinels.map((node) => failsOver(node, masterName).catch(() => false)));
+    const busy = await Promise.all(sentinels.map((node) => isFailoverInProgress(node, masterName).catch(() => false)));
     return busy.includes(true) ? null : true;
   };
   // Give up on a stuck failover: the Sentinels' own failover timeout is much longer than callers can wait.
-  await until(over, { everyMs: 100, deadlineMs: failoverPatienceMs, what: 'the failover is over' }).catch(
+  await pollUntil(over, { everyMs: 100, deadlineMs: failoverTimeoutMs, what: 'the failover is over' }).catch(
     () => undefined,
   );
 }
-const failoverPatienceMs = 5_000;
+const failoverTimeoutMs = 5_000;
 
 /** Resolves a split brain early, but only if a majority of Sentinels agrees on a node that itself reports being master. */
-async function demoteSecondMasters(nodes: Nodes, masterName: string): Promise<string[]> {
+async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string): Promise<string[]> {
   const { sentinels } = nodes;
-  await failoverOver(nodes, masterName);
-  const masters = await mastersAmong(await watchedNodes(nodes, masterName));
+  await waitForFailoverEnd(nodes, masterName);
+  const masters = await mastersAmong(await monitoredRedisNodes(nodes, masterName));
   if (masters.length < 2) return [];
-  const seen = await Promise.all(sentinels.map((node) => masterSeen(node, masterName).catch(() => null)));
-  const top = mostNamed(seen.map((address) => (address === null ? null : `${address.ip} ${address.port}`)));
+  const reportedMasters = await Promise.all(
+    sentinels.map((node) => readSentinelMasterAddress(node, masterName).catch(() => null)),
+  );
+  const top = mostFrequent(
+    reportedMasters.map((address) => (address === null ? null : `${address.ip} ${address.port}`)),
+  );
   if (top === null || top.votes <= sentinels.length / 2) return [];
   const [ip = '', port = ''] = top.value.split(' ');
-  const right = nodeAt(masters, { ip, port });
-  if (right === null) return [];
-  const wrong = masters.filter((node) => node !== right);
-  for (const node of wrong) await follow(node, { ip, port });
-  const [still] = await mastersAmong(wrong);
+  const electedMaster = nodeAt(masters, { ip, port });
+  if (electedMaster === null) return [];
+  const staleMasters = masters.filter((node) => node !== electedMaster);
+  for (const node of staleMasters) await makeReplicaOf(node, { ip, port });
+  const [still] = await mastersAmong(staleMasters);
   if (still !== undefined) throw new StackError('rejected', `${still.member.name} is still a second master`);
-  return wrong.map((node) => `${node.member.name} follows ${right.member.name}`);
+  return staleMasters.map((node) => `${node.member.name} follows ${electedMaster.member.name}`);
 }
 
 /** Returns the nodes that report the master role. Nodes that do not answer are left out. */
-export async function mastersAmong(redis: readonly Node[]): Promise<readonly Node[]> {
+export async function mastersAmong(redis: readonly RedisNodeHandle[]): Promise<readonly RedisNodeHandle[]> {
   const roles = await Promise.all(
-    redis.map(async (node) => ({ node, claim: await replicationOf(node).catch(ignoreSilence) })),
+    redis.map(async (node) => ({ node, claim: await replicationOf(node).catch(ignoreStackError) })),
   );
   return roles.filter(({ claim }) => claim?.role === 'master').map(({ node }) => node);
 }
 
-function ignoreSilence(error: unknown): null {
+function ignoreStackError(error: unknown): null {
   if (error instanceof StackError) return null;
   throw error;
 }

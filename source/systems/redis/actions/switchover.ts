@@ -1,31 +1,31 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
-import { twice, until } from '../../kit/until.ts';
+import { pollUntil, retryOnce } from '../../kit/until.ts';
 import {
-  type Address,
-  follow,
-  masterSeen,
-  type Node,
-  type Nodes,
+  makeReplicaOf,
+  monitoredMasterName,
+  monitoredRedisNodes,
   nodeAt,
-  openNodes,
+  openRedisNodes,
   priorityOf,
-  replicasSeen,
+  type RedisAddress,
+  type RedisNodeHandle,
+  type RedisNodeHandles,
+  readSentinelMasterAddress,
+  readSentinelReplicas,
   replicationOf,
-  watchedName,
-  watchedNodes,
 } from './nodes.ts';
-import { mastersAmong, putBack, readPriorities } from './settle.ts';
+import { mastersAmong, readPriorities, restoreReplicaPriorities } from './settle.ts';
 
 /** A Sentinel asks a replica for its INFO every 10 s (redis src/sentinel.c, sentinel_info_period). */
-const seenDeadlineMs = 15_000;
-const caughtUpDeadlineMs = 1_500;
-const promotedDeadlineMs = 4_000;
-const agreedDeadlineMs = 20_000;
+const sentinelRefreshTimeoutMs = 15_000;
+const catchUpTimeoutMs = 1_500;
+const promotionTimeoutMs = 4_000;
+const convergenceTimeoutMs = 20_000;
 /** The write pause expires by itself if paws-top dies. It is longer than the timeouts of the steps that run during it. */
 const pauseMs = 8_000;
 
-export type RedisSwitchover = {
+export type RedisSwitchoverOptions = {
   readonly access: readonly Access[];
   /** The master's name in Sentinel. Defaults to the only master that the Sentinels monitor. */
   readonly masterName?: string | null;
@@ -40,7 +40,7 @@ export type RedisSwitchover = {
 };
 
 /** `at` is when writes were paused, in epoch ms. Clients are not affected before that time. */
-export type RedisSwitched = { readonly at: number; readonly text: string };
+export type RedisSwitchoverResult = { readonly at: number; readonly text: string };
 
 /**
  * Performs a planned switchover of Redis with Sentinel. Writes are paused on the old master until the new master has
@@ -58,25 +58,25 @@ export async function switchOverRedis({
   before: turn,
   signal,
   onStep,
-}: RedisSwitchover): Promise<RedisSwitched> {
-  const say = (text: string) => onStep?.({ at: performance.now(), text });
-  const nodes = openNodes(access);
+}: RedisSwitchoverOptions): Promise<RedisSwitchoverResult> {
+  const logStep = (text: string) => onStep?.({ at: performance.now(), text });
+  const nodes = openRedisNodes(access);
   try {
     const plan = await planFor(nodes, masterName ?? null, candidate);
     const before = await readPriorities(nodes.redis);
-    const tidy = async (): Promise<void> => {
-      for (const text of await putBack(nodes.redis, before)) say(text);
+    const restorePriorities = async (): Promise<void> => {
+      for (const text of await restoreReplicaPriorities(nodes.redis, before)) logStep(text);
     };
     try {
-      const sentinel = await prefer(nodes, plan, say, signal);
+      const sentinel = await makeSentinelPreferTarget(nodes, plan, logStep, signal);
       await turn?.();
       signal?.throwIfAborted();
-      const at = await change(plan, sentinel, say);
-      await agree(nodes, plan, say);
-      await twice(tidy);
+      const at = await swapMaster(plan, sentinel, logStep);
+      await waitForConvergence(nodes, plan, logStep);
+      await retryOnce(restorePriorities);
       return { at, text: `${plan.target.member.name} is master instead of ${plan.master.member.name}` };
     } catch (error) {
-      await tidy().catch(() => say('not every replica-priority could be put back'));
+      await restorePriorities().catch(() => logStep('not every replica-priority could be put back'));
       throw error;
     }
   } finally {
@@ -84,18 +84,18 @@ export async function switchOverRedis({
   }
 }
 
-type Say = (text: string) => void;
+type LogStep = (text: string) => void;
 type Plan = {
   readonly masterName: string;
-  readonly master: Node;
-  readonly target: Node;
-  readonly others: readonly Node[];
+  readonly master: RedisNodeHandle;
+  readonly target: RedisNodeHandle;
+  readonly others: readonly RedisNodeHandle[];
 };
 
 /** Identifies the current master and the replica to promote. @throws StackError `rejected` if either is unclear */
-async function planFor(nodes: Nodes, named: string | null, candidate: string | null): Promise<Plan> {
-  const masterName = named ?? (await watchedName(nodes.sentinels));
-  const [masters, watched] = await Promise.all([mastersAmong(nodes.redis), watchedNodes(nodes, masterName)]);
+async function planFor(nodes: RedisNodeHandles, named: string | null, candidate: string | null): Promise<Plan> {
+  const masterName = named ?? (await monitoredMasterName(nodes.sentinels));
+  const [masters, watched] = await Promise.all([mastersAmong(nodes.redis), monitoredRedisNodes(nodes, masterName)]);
   const [master, ...more] = masters.filter((node) => watched.includes(node));
   if (master === undefined) throw new StackError('rejected', 'no Redis that answers is a master');
   if (more.length > 0) {
@@ -103,12 +103,12 @@ async function planFor(nodes: Nodes, named: string | null, candidate: string | n
     throw new StackError('rejected', `${names} are masters at once; the Sentinels settle that first`);
   }
   const replicas = nodes.redis.filter((node) => !masters.includes(node));
-  const claims = await Promise.all(
+  const statuses = await Promise.all(
     replicas
       .filter(({ member }) => candidate === null || member.name === candidate)
       .map(async (node) => ({ node, claim: await replicationOf(node).catch(() => null) })),
   );
-  const linked = claims.flatMap(({ node, claim }) => (claim?.link === 'up' ? [{ node, offset: claim.offset }] : []));
+  const linked = statuses.flatMap(({ node, claim }) => (claim?.link === 'up' ? [{ node, offset: claim.offset }] : []));
   const target = linked.sort((a, b) => b.offset - a.offset)[0]?.node;
   if (target === undefined)
     throw new StackError(
@@ -122,41 +122,45 @@ async function planFor(nodes: Nodes, named: string | null, candidate: string | n
  * Sets replica priorities in favor of the target and resolves with a Sentinel that has noticed. One is enough: the
  * Sentinel that receives SENTINEL FAILOVER selects the replica without consulting the others.
  */
-async function prefer(
-  { redis, sentinels }: Nodes,
+async function makeSentinelPreferTarget(
+  { redis, sentinels }: RedisNodeHandles,
   plan: Plan,
-  say: Say,
+  logStep: LogStep,
   signal: AbortSignal | undefined,
-): Promise<Node> {
+): Promise<RedisNodeHandle> {
   const { masterName, master, target, others } = plan;
-  const willing = async (node: Node): Promise<Node | null> => {
-    if (nodeAt(redis, await masterSeen(node, masterName)) !== master) return null;
-    const seen = (await replicasSeen(node, masterName)).map((replica) => ({
+  const ifPrefersTarget = async (node: RedisNodeHandle): Promise<RedisNodeHandle | null> => {
+    if (nodeAt(redis, await readSentinelMasterAddress(node, masterName)) !== master) return null;
+    const reportedReplicas = (await readSentinelReplicas(node, masterName)).map((replica) => ({
       ...replica,
       node: nodeAt(redis, replica),
     }));
-    const wanted = seen.find((replica) => replica.node === target);
+    const wanted = reportedReplicas.find((replica) => replica.node === target);
     // The lowest priority wins, except that a replica with priority 0 is never promoted.
-    const rivals = seen.filter((replica) => replica.node !== target && replica.priority > 0);
+    const rivals = reportedReplicas.filter((replica) => replica.node !== target && replica.priority > 0);
     if (wanted === undefined || wanted.priority === 0) return null;
     return rivals.every(({ priority }) => priority > wanted.priority) ? node : null;
   };
-  const anyWilling = async (): Promise<Node | null> => {
+  const findPreferringSentinel = async (): Promise<RedisNodeHandle | null> => {
     signal?.throwIfAborted();
-    const found = await Promise.all(sentinels.map((node) => willing(node).catch(() => null)));
+    const found = await Promise.all(sentinels.map((node) => ifPrefersTarget(node).catch(() => null)));
     return found.find((node) => node !== null) ?? null;
   };
   // Check the nodes' own priorities first: a Sentinel with stale values could refresh them and select another replica.
-  const ready = (await isPreferred(plan)) ? await anyWilling() : null;
+  const ready = (await isPreferred(plan)) ? await findPreferringSentinel() : null;
   if (ready !== null) return ready;
 
   await target.session.ask(['config', 'set', 'replica-priority', '1']);
   for (const node of others)
     await node.session.ask(['config', 'set', 'replica-priority', '100']).catch(() => undefined);
-  say(`replica-priority of ${target.member.name} is 1 for now; a Sentinel looks every 10 s`);
+  logStep(`replica-priority of ${target.member.name} is 1 for now; a Sentinel looks every 10 s`);
   const what = `a Sentinel that prefers ${target.member.name}`;
-  const sentinel = await until(anyWilling, { everyMs: 200, deadlineMs: seenDeadlineMs, what });
-  say(`${sentinel.member.name} prefers ${target.member.name}`);
+  const sentinel = await pollUntil(findPreferringSentinel, {
+    everyMs: 200,
+    deadlineMs: sentinelRefreshTimeoutMs,
+    what,
+  });
+  logStep(`${sentinel.member.name} prefers ${target.member.name}`);
   return sentinel;
 }
 
@@ -174,45 +178,53 @@ async function isPreferred({ target, others }: Plan): Promise<boolean> {
  * This shortens both the period with two masters and the write pause. If the Sentinel dies in between, the other
  * Sentinels find that their master is a replica and complete the failover.
  */
-async function change(plan: Plan, sentinel: Node, say: Say): Promise<number> {
+async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogStep): Promise<number> {
   const { masterName, master, target } = plan;
   const address = await addressOf(plan, sentinel);
   let begun = false;
   try {
     const at = Date.now();
     await master.session.ask(['client', 'pause', String(pauseMs), 'write']);
-    say(`${master.member.name} lets writes wait`);
+    logStep(`${master.member.name} lets writes wait`);
     // Every acknowledged write precedes this offset; only replication pings follow it.
     const { offset } = await replicationOf(master);
-    const has = async () => ((await replicationOf(target)).offset >= offset ? true : null);
-    await until(has, { everyMs: 10, deadlineMs: caughtUpDeadlineMs, what: `${target.member.name} has everything` });
-    say(`${target.member.name} has everything, up to offset ${offset}`);
+    const hasCaughtUp = async () => ((await replicationOf(target)).offset >= offset ? true : null);
+    await pollUntil(hasCaughtUp, {
+      everyMs: 10,
+      deadlineMs: catchUpTimeoutMs,
+      what: `${target.member.name} has everything`,
+    });
+    logStep(`${target.member.name} has everything, up to offset ${offset}`);
     begun = true; // even if the reply never arrives
     await sentinel.session.ask(['sentinel', 'failover', masterName]).catch((error: unknown) => {
       begun = !(error instanceof StackError && ['rejected', 'unauthorized'].includes(error.kind));
       if (!begun) throw error; // otherwise it may have run; the poll below finds out
     });
-    const leads = async () => ((await replicationOf(target)).role === 'master' ? true : null);
-    await until(leads, { everyMs: 10, deadlineMs: promotedDeadlineMs, what: `${target.member.name} is promoted` });
-    say(`${target.member.name} is promoted`);
-    await follow(master, address);
-    say(`${master.member.name} follows ${target.member.name}, and refuses the writes that waited`);
-    await release(master);
+    const isPromoted = async () => ((await replicationOf(target)).role === 'master' ? true : null);
+    await pollUntil(isPromoted, {
+      everyMs: 10,
+      deadlineMs: promotionTimeoutMs,
+      what: `${target.member.name} is promoted`,
+    });
+    logStep(`${target.member.name} is promoted`);
+    await makeReplicaOf(master, address);
+    logStep(`${master.member.name} follows ${target.member.name}, and refuses the writes that waited`);
+    await releaseClients(master);
     return at;
   } catch (error) {
     // Once the failover has begun, stay paused: the old master's writes could be lost. `settleRedis` cleans up.
     if (!begun) {
       await master.session.ask(['client', 'unpause']).catch(() => undefined); // expires anyway
-      say(`${master.member.name} lets no write wait any more`);
+      logStep(`${master.member.name} lets no write wait any more`);
     }
     throw error;
   }
 }
 
 /** The target's address as the Sentinel knows it. The other nodes will replicate from this address. */
-async function addressOf({ masterName, target }: Plan, sentinel: Node): Promise<Address> {
-  const seen = await replicasSeen(sentinel, masterName);
-  const found = seen.find((replica) => nodeAt([target], replica) !== null);
+async function addressOf({ masterName, target }: Plan, sentinel: RedisNodeHandle): Promise<RedisAddress> {
+  const reportedReplicas = await readSentinelReplicas(sentinel, masterName);
+  const found = reportedReplicas.find((replica) => nodeAt([target], replica) !== null);
   if (found === undefined)
     throw new StackError('rejected', `${sentinel.member.name} does not know ${target.member.name}`);
   return found;
@@ -222,24 +234,26 @@ async function addressOf({ masterName, target }: Plan, sentinel: Node): Promise<
  * Unpauses writes, then disconnects clients so that they rediscover the master, as a Sentinel does after a role change.
  * The order matters: a client that is disconnected first cannot know whether its write was applied.
  */
-async function release({ session }: Node): Promise<void> {
+async function releaseClients({ session }: RedisNodeHandle): Promise<void> {
   await session.ask(['client', 'unpause']);
   await session.ask(['client', 'kill', 'type', 'normal', 'skipme', 'yes']);
 }
 
 /** Waits until all responding Sentinels report the new master and all other responding nodes replicate from it. */
-async function agree(
-  { redis, sentinels }: Nodes,
+async function waitForConvergence(
+  { redis, sentinels }: RedisNodeHandles,
   { masterName, target, master, others }: Plan,
-  say: Say,
+  logStep: LogStep,
 ): Promise<void> {
   const agreed = async (): Promise<true | null> => {
-    const named = await Promise.all(sentinels.map((node) => masterSeen(node, masterName).catch(() => null)));
+    const named = await Promise.all(
+      sentinels.map((node) => readSentinelMasterAddress(node, masterName).catch(() => null)),
+    );
     if (!named.every((address) => address === null || nodeAt(redis, address) === target)) return null;
-    const claims = await Promise.all([master, ...others].map((node) => replicationOf(node).catch(() => null)));
-    return claims.every((claim) => claim === null || claim.link === 'up') ? true : null;
+    const statuses = await Promise.all([master, ...others].map((node) => replicationOf(node).catch(() => null)));
+    return statuses.every((claim) => claim === null || claim.link === 'up') ? true : null;
   };
   const what = `all follow ${target.member.name}`;
-  await until(agreed, { everyMs: 100, deadlineMs: agreedDeadlineMs, what });
-  say(`the Sentinels agree on ${target.member.name}, and the others follow it`);
+  await pollUntil(agreed, { everyMs: 100, deadlineMs: convergenceTimeoutMs, what });
+  logStep(`the Sentinels agree on ${target.member.name}, and the others follow it`);
 }

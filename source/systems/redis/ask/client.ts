@@ -1,15 +1,15 @@
 import { Redis } from 'ioredis';
 import { StackError } from '../../../base/errors.ts';
 import type { Access, Endpoint } from '../../../engine/types.ts';
-import type { Connection } from '../../kit/connection.ts';
-import { failure, messageOf, socketFailure, withoutPassword } from '../../kit/failures.ts';
+import type { ProbeConnection } from '../../kit/connection.ts';
+import { failure, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
 import { tlsOptions } from '../../kit/tls.ts';
 
-export type Command = readonly [name: string, ...parameters: (string | Buffer)[]];
+export type RedisCommand = readonly [name: string, ...parameters: (string | Buffer)[]];
 
-export type RedisClient = Connection & {
+export type RedisClient = ProbeConnection & {
   /** Sends all commands in one write. An error reply is returned as an `Error` at its command's position, not thrown. */
-  send(commands: readonly Command[]): Promise<readonly (unknown | Error)[]>;
+  send(commands: readonly RedisCommand[]): Promise<readonly (unknown | Error)[]>;
   /** After subscribing, only PING can be sent. `onEnd` is called when the connection ends and messages stop. */
   subscribe(pattern: string, onMessage: (channel: string, message: string) => void, onEnd: () => void): Promise<void>;
   /** Calls the listener when the server or the network closes the connection. */
@@ -20,7 +20,7 @@ export type RedisClient = Connection & {
  * Opens one connection to a Redis server or Sentinel. The ioredis features that would hide an outage (queueing,
  * resending, retrying, reconnecting) are disabled. RESP2 is sufficient here and saves the HELLO command.
  */
-export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access, deadlineMs: number): RedisClient {
+export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access, timeoutMs: number): RedisClient {
   let lastError: Error | null = null;
   let connected: Promise<void> | null = null;
   const redis = new Redis({
@@ -30,7 +30,7 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
     protocol: 2,
     lazyConnect: true,
     // Slightly longer than our own timeout, so that ours fires first.
-    connectTimeout: deadlineMs + 50,
+    connectTimeout: timeoutMs + 50,
     disconnectTimeout: 0,
     enableOfflineQueue: false,
     enableReadyCheck: false,
@@ -45,14 +45,14 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
     lastError ??= error;
   });
 
-  const run = async (commands: readonly Command[]): Promise<readonly (unknown | Error)[]> => {
+  const run = async (commands: readonly RedisCommand[]): Promise<readonly (unknown | Error)[]> => {
     const results = await redis.pipeline(commands.map((command) => [...command])).exec();
     return (results ?? []).map(([error, reply]) => error ?? reply);
   };
   // Sent manually: ioredis sets the client name too early, and logs to the console if the server needs no password.
-  const introduce = async () => {
+  const handshake = async () => {
     const { username, password } = credentials;
-    const auth: Command[] =
+    const auth: RedisCommand[] =
       password === null ? [] : [username === null ? ['auth', password] : ['auth', username, password]];
     const [reply] = await run([...auth, ['client', 'setname', 'paws-top']]);
     if (reply instanceof Error && isDenied(reply)) throw reply;
@@ -63,18 +63,18 @@ export function openRedisClient(endpoint: Endpoint, { tls, credentials }: Access
   return {
     async send(commands) {
       try {
-        connected ??= redis.connect().then(introduce);
+        connected ??= redis.connect().then(handshake);
         await connected;
         const replies = await run(commands);
-        const dead = replies.find((reply) => reply instanceof Error && !isReply(reply));
-        if (dead !== undefined) throw dead;
+        const connectionError = replies.find((reply) => reply instanceof Error && !isReply(reply));
+        if (connectionError !== undefined) throw connectionError;
         return replies;
       } catch (error) {
         throw error instanceof Error && isReply(error) ? error : (lastError ?? error);
       }
     },
     async subscribe(pattern, onMessage, onEnd) {
-      connected ??= redis.connect().then(introduce);
+      connected ??= redis.connect().then(handshake);
       await connected;
       redis.on('pmessage', (_pattern: string, channel: string, message: string) => onMessage(channel, message));
       redis.once('end', onEnd);
@@ -103,7 +103,7 @@ export function explainRedis(error: unknown, subject: string): StackError | null
     return new StackError('rejected', `${subject} ${why}`, { cause: error });
   }
   if (error instanceof Error && isReply(error)) {
-    if (/^NOAUTH/.test(text)) return withoutPassword(subject, error);
+    if (/^NOAUTH/.test(text)) return missingPasswordError(subject, error);
     const kind = /^(NOAUTH|WRONGPASS|NOPERM|ERR invalid password|ERR AUTH)/.test(text) ? 'unauthorized' : 'rejected';
     return failure(kind, subject, error, text);
   }

@@ -20,7 +20,7 @@ export function parseCluster(info: unknown, nodes: unknown): RedisCluster | null
         address: place.replace(/@.*$/, ''),
         masterId: master === '-' || master === '' ? null : master,
         failed: marks.includes('fail'),
-        slots: slots.filter((range) => /^\d/.test(range)).reduce((sum, range) => sum + lengthOf(range), 0),
+        slots: slots.filter((range) => /^\d/.test(range)).reduce((sum, range) => sum + slotCountOf(range), 0),
         ...(marks.includes('myself') ? { self: true as const } : {}),
       };
     }),
@@ -28,7 +28,7 @@ export function parseCluster(info: unknown, nodes: unknown): RedisCluster | null
 }
 
 /** Counts the slots in a range such as `5461-10922`, or in a single slot number. */
-function lengthOf(range: string): number {
+function slotCountOf(range: string): number {
   const [from = 0, to = from] = range.split('-').map(Number);
   return to - from + 1;
 }

@@ -1,10 +1,10 @@
-import type { RedisClaim } from '../../../base/usage.ts';
+import type { RedisProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { failure } from '../../kit/failures.ts';
 import { numberOf, numberOrNull } from '../../kit/fields.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { type Command, explainRedis, openRedisClient, parseInfo } from './client.ts';
+import { explainRedis, openRedisClient, parseInfo, type RedisCommand } from './client.ts';
 import { parseCluster } from './cluster.ts';
 
 const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
@@ -12,32 +12,32 @@ const sections = ['server', 'clients', 'memory', 'persistence', 'replication', '
 const clusterMode = /^(redis|server)_mode:cluster/m;
 
 /** Polls one Redis server with INFO, which Redis answers even while it is loading its data. */
-export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisClaim> {
+export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisProbeResult> {
   const subject = subjectOf(access.member.name, access.endpoint);
   // INFO accepts several sections since Redis 7.0; older versions return either one section or all of them.
-  let takesSections = true;
+  let supportsMultipleSections = true;
 
-  return keepConnection({
+  return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
     deadlineMs,
     open: (endpoint) => openRedisClient(endpoint, access, deadlineMs),
     async ask(client) {
-      let [reply] = await client.send([takesSections ? ['info', ...sections] : ['info']]);
+      let [reply] = await client.send([supportsMultipleSections ? ['info', ...sections] : ['info']]);
       if (reply instanceof Error && /syntax error/.test(reply.message)) {
-        takesSections = false;
+        supportsMultipleSections = false;
         [reply] = await client.send([['info']]);
       }
       if (reply instanceof Error) throw reply;
-      const claim = parseRedisInfo(String(reply), subject);
+      const status = parseRedisInfo(String(reply), subject);
       const isCluster = clusterMode.test(String(reply));
-      const asksMore = claim.role === 'master' && claim.full === undefined && mayRefuse(String(reply));
-      if (!isCluster && !asksMore) return claim;
+      const needsRefusalCheck = status.role === 'master' && status.full === undefined && mayRefuseWrites(String(reply));
+      if (!isCluster && !needsRefusalCheck) return status;
       const replies = await client.send(isCluster ? [...refusalCommands, ['cluster', 'nodes']] : refusalCommands);
       const cluster = isCluster ? parseCluster(replies[2], replies[3]) : null;
       return {
-        ...claim,
-        ...(asksMore ? refusalOf(String(reply), replies) : {}),
+        ...status,
+        ...(needsRefusalCheck ? writeRefusalOf(String(reply), replies) : {}),
         ...(cluster === null ? {} : { cluster }),
       };
     },
@@ -46,7 +46,7 @@ export function openRedisProbe(access: Access, deadlineMs: number): Probe<RedisC
 }
 
 /** Parses an INFO reply. Throws if the reply contains no role. */
-export function parseRedisInfo(text: string, subject = 'redis'): RedisClaim {
+export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResult {
   const info = parseInfo(text);
   const active = info.get('role') === 'active-replica';
   const role = active ? 'master' : info.get('role');
@@ -73,23 +73,27 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisClaim {
     keys: keysOf(info),
     loading: info.get('loading') === '1',
     ...(replica && info.get('slave_priority') === '0' ? { neverMaster: true } : {}),
-    ...fullBy(info),
+    ...exhaustedResourceOf(info),
   };
 }
 
 /** Detects a full memory or disk. Replica and AOF buffers do not count toward maxmemory (src/evict.c, getMaxmemoryState). */
-function fullBy(info: ReadonlyMap<string, string>): Pick<RedisClaim, 'full'> {
-  const most = numberOf(info.get('maxmemory'));
+function exhaustedResourceOf(info: ReadonlyMap<string, string>): Pick<RedisProbeResult, 'full'> {
+  const maxMemory = numberOf(info.get('maxmemory'));
   const used = numberOf(info.get('used_memory')) - numberOf(info.get('mem_not_counted_for_evict'));
-  if (most > 0 && used > most && info.get('maxmemory_policy') === 'noeviction') return { full: 'memory' };
+  if (maxMemory > 0 && used > maxMemory && info.get('maxmemory_policy') === 'noeviction') return { full: 'memory' };
   return info.get('aof_last_write_status') === 'err' ? { full: 'disk' } : {};
 }
 
 /** Whether INFO shows a condition that blocks writes under some configurations, so that further queries are needed. */
-const mayRefuse = (info: string): boolean =>
+const mayRefuseWrites = (info: string): boolean =>
   /^(rdb_last_bgsave_status:err|min_slaves_good_slaves:)/m.test(info) || clusterMode.test(info);
 
-const refusalCommands: readonly Command[] = [['ping'], ['config', 'get', 'min-replicas-to-write'], ['cluster', 'info']];
+const refusalCommands: readonly RedisCommand[] = [
+  ['ping'],
+  ['config', 'get', 'min-replicas-to-write'],
+  ['cluster', 'info'],
+];
 
 /**
  * Determines why a master refuses writes. After a failed snapshot, PING fails like every write unless
@@ -97,7 +101,10 @@ const refusalCommands: readonly Command[] = [['ping'], ['config', 'get', 'min-re
  * src/replication.c, checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c,
  * CLUSTERDOWN).
  */
-export function refusalOf(text: string, [ping, config, cluster]: readonly unknown[]): Pick<RedisClaim, 'full'> {
+export function writeRefusalOf(
+  text: string,
+  [ping, config, cluster]: readonly unknown[],
+): Pick<RedisProbeResult, 'full'> {
   if (ping instanceof Error && /^MISCONF/.test(ping.message)) return { full: 'snapshot' };
   if (/^cluster_state:fail/m.test(String(cluster))) return { full: 'cluster' };
   const wanted = Array.isArray(config) ? numberOf(config[1]) : 0;
@@ -106,7 +113,7 @@ export function refusalOf(text: string, [ping, config, cluster]: readonly unknow
 }
 
 /** Parses INFO lines such as `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */
-function replicasOf(info: ReadonlyMap<string, string>): RedisClaim['replicas'] {
+function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replicas'] {
   return [...info]
     .filter(([key]) => /^slave\d+$/.test(key))
     .map(([, value]) => {

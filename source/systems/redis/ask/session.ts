@@ -1,9 +1,9 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
 import { failure } from '../../kit/failures.ts';
-import type { Command, RedisClient } from './client.ts';
+import type { RedisClient, RedisCommand } from './client.ts';
 
 export type RedisSession = {
   /** The member's label for use in messages, such as `redis1 (127.0.0.1:6379)`. */
@@ -12,7 +12,7 @@ export type RedisSession = {
    * Sends the commands in one write and resolves with their replies. Rejects on an error reply or a timeout. Any
    * failure other than a rejected command drops the connection. Commands are never resent. @throws StackError
    */
-  ask(...commands: readonly Command[]): Promise<readonly unknown[]>;
+  ask(...commands: readonly RedisCommand[]): Promise<readonly unknown[]>;
   close(): void;
 };
 
@@ -20,7 +20,7 @@ export type RedisSession = {
  * Opens a session with one Redis server or Sentinel. It connects lazily and reconnects when needed, because a Sentinel
  * disconnects all clients of a node whose role it changes (redis src/sentinel.c, sentinelSendSlaveOf).
  */
-export function openRedisSession(access: Access, deadlineMs: number): RedisSession {
+export function openRedisSession(access: Access, timeoutMs: number): RedisSession {
   const subject = subjectOf(access.member.name, access.endpoint);
   let client: RedisClient | null = null;
   const drop = () => {
@@ -33,9 +33,9 @@ export function openRedisSession(access: Access, deadlineMs: number): RedisSessi
       const { explainRedis, openRedisClient } = await import('./client.ts');
       if (access.endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
       if (client?.isDead?.()) drop();
-      client ??= openRedisClient(access.endpoint, access, deadlineMs);
+      client ??= openRedisClient(access.endpoint, access, timeoutMs);
       try {
-        const replies = await withinDeadline(client.send(commands), deadlineMs, subject);
+        const replies = await withMemberTimeout(client.send(commands), timeoutMs, subject);
         const refused = replies.find((reply) => reply instanceof Error);
         if (refused !== undefined) throw refused;
         return replies;

@@ -1,5 +1,5 @@
 import { listOf } from '../../kit/fields.ts';
-import type { Clients } from '../../kit/sessions.ts';
+import type { ClientQueries } from '../../kit/sessions.ts';
 import { openRedisSession } from '../ask/session.ts';
 import { openKeysProbe } from './keys.ts';
 import { openRefusalsProbe } from './refusals.ts';
@@ -8,17 +8,17 @@ import { openSlowProbe } from './slow.ts';
 
 const source = 'redis.io/docs/latest/develop/reference/sentinel-clients';
 
-export const clients: Clients = {
+export const clients: ClientQueries = {
   sessions: openRedisSessionsProbe,
   slow: openSlowProbe,
   keys: openKeysProbe,
   refusals: openRefusalsProbe,
 
   // CLIENT LIST shows a client's last command even if it was refused. COMMAND INFO identifies the write commands.
-  async writing(sessions, way) {
+  async writing(sessions, access) {
     const names = [...new Set(sessions.map(({ query }) => query))];
     if (names.length === 0) return [];
-    const redis = openRedisSession(way, 500);
+    const redis = openRedisSession(access, 500);
     const [known] = await redis.ask(['command', 'info', ...names]).finally(redis.close);
     const writes = names.filter((_, index) => listOf(listOf(listOf(known)[index])[2]).includes('write'));
     return sessions.filter(({ query }) => writes.includes(query));

@@ -2,25 +2,25 @@ import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { listOf, numberOf } from '../../kit/fields.ts';
-import type { LargeKey, Scanned } from '../../kit/sessions.ts';
-import type { Open } from '../../system.ts';
-import { probeOf, type Send } from './probe.ts';
+import type { KeyScanResult, LargeKey } from '../../kit/sessions.ts';
+import type { OpenProbe } from '../../system.ts';
+import { createRedisProbe, type SendRedisCommands } from './probe.ts';
 
 /** Keys per SCAN call. Redis blocks other clients during the call, and this many keys take less than a millisecond. */
 const batch = '100';
-const kept = 100;
+const maxKeys = 100;
 /** Each poll scans for this long and the next poll resumes from there, so the scan stops when polling stops. */
-const turnMs = 900;
+const scanSliceMs = 900;
 
 /** Finds the largest keys in all databases of a master. MEMORY USAGE estimates a collection's size from five elements. */
-export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
+export const openKeysProbe: OpenProbe<KeyScanResult> = (access, deadlineMs) => {
   let databases: string[] | null = null;
   let cursor = '0';
   let total = 0;
   let scanned = 0;
   let largest: readonly LargeKey[] = [];
 
-  async function begin(send: Send): Promise<string[]> {
+  async function begin(send: SendRedisCommands): Promise<string[]> {
     const info = String((await send([['info']]))[0]);
     // Skip replicas, which hold the same keys as their master.
     const spaces = /^role:slave/m.test(info) ? [] : [...info.matchAll(/^db(\d+):keys=(\d+)/gm)];
@@ -28,15 +28,15 @@ export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
     return spaces.map(([, database = '0']) => database);
   }
 
-  async function step(send: Send, database: string): Promise<void> {
+  async function step(send: SendRedisCommands, database: string): Promise<void> {
     // Read the names as bytes, because a key name may be binary.
     const [next, found] = listOf((await send([['scanBuffer', cursor, 'count', batch]]))[0]);
     const names = listOf(found).filter((name) => Buffer.isBuffer(name));
     const sizes = await send(names.map((name) => ['memory', 'usage', name]));
-    const least = largest[kept - 1]?.bytes ?? 0;
+    const minBytes = largest[maxKeys - 1]?.bytes ?? 0;
     const larger = names
       .map((name, index) => ({ name, bytes: numberOf(sizes[index]) }))
-      .filter(({ bytes }) => bytes > least);
+      .filter(({ bytes }) => bytes > minBytes);
     if (larger.length > 0) {
       const types = await send(larger.map(({ name }) => ['type', name]));
       const added = larger.map(({ name, bytes }, index) => ({
@@ -48,14 +48,14 @@ export const openKeysProbe: Open<Scanned> = (access, deadlineMs) => {
       }));
       // SCAN may return the same key twice.
       const all = new Map([...largest, ...added].map((key) => [key.id, key]));
-      largest = [...all.values()].sort((a, b) => b.bytes - a.bytes).slice(0, kept);
+      largest = [...all.values()].sort((a, b) => b.bytes - a.bytes).slice(0, maxKeys);
     }
     scanned += names.length;
     cursor = String(next);
   }
 
-  return probeOf(access, turnMs + deadlineMs, async (send) => {
-    const until = performance.now() + turnMs;
+  return createRedisProbe(access, scanSliceMs + deadlineMs, async (send) => {
+    const until = performance.now() + scanSliceMs;
     databases ??= await begin(send);
     for (let [database] = databases; database !== undefined && performance.now() < until; [database] = databases) {
       await send([['select', database]]);

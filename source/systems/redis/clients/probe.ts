@@ -1,19 +1,19 @@
 import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { type Command, explainRedis, openRedisClient } from '../ask/client.ts';
+import { explainRedis, openRedisClient, type RedisCommand } from '../ask/client.ts';
 
 /** Sends the commands in one write and resolves with their replies. Rejects if any reply is an error. */
-export type Send = (commands: readonly Command[]) => Promise<readonly unknown[]>;
+export type SendRedisCommands = (commands: readonly RedisCommand[]) => Promise<readonly unknown[]>;
 
 /** Creates a probe that queries one Redis server over a persistent connection. */
-export function probeOf<T>(
+export function createRedisProbe<T>(
   access: Access,
   deadlineMs: number,
-  ask: (send: Send, subject: string) => Promise<T>,
+  ask: (send: SendRedisCommands, subject: string) => Promise<T>,
 ): Probe<T> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  return keepConnection({
+  return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
     deadlineMs,

@@ -1,14 +1,14 @@
 import { bytes } from '../../../base/format.ts';
 import { numberOf } from '../../kit/fields.ts';
-import type { Refusal } from '../../kit/sessions.ts';
-import type { Open } from '../../system.ts';
+import type { RefusalCounter } from '../../kit/sessions.ts';
+import type { OpenProbe } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
-import { probeOf } from './probe.ts';
+import { createRedisProbe } from './probe.ts';
 
 /** Counts refusals and evictions since the server started or its statistics were reset. Error counts need Redis 6.2. */
-export const openRefusalsProbe: Open<readonly Refusal[]> = (access, deadlineMs) => {
-  let first: readonly Refusal[] | null = null;
-  return probeOf(access, deadlineMs, async (send) => {
+export const openRefusalsProbe: OpenProbe<readonly RefusalCounter[]> = (access, deadlineMs) => {
+  let first: readonly RefusalCounter[] | null = null;
+  return createRedisProbe(access, deadlineMs, async (send) => {
     const all = refusalsIn(parseInfo(String((await send([['info']]))[0])));
     first ??= all;
     return all.map((one) => {
@@ -18,10 +18,10 @@ export const openRefusalsProbe: Open<readonly Refusal[]> = (access, deadlineMs) 
   });
 };
 
-function refusalsIn(info: ReadonlyMap<string, string>): readonly Refusal[] {
+function refusalsIn(info: ReadonlyMap<string, string>): readonly RefusalCounter[] {
   const of = (name: string): string => info.get(name) ?? 'unknown';
-  const most = numberOf(of('maxmemory'));
-  const memory = `now ${bytes(numberOf(of('used_memory')))} of ${most === 0 ? 'any amount' : bytes(most)}, policy ${of('maxmemory_policy')}`;
+  const maxMemory = numberOf(of('maxmemory'));
+  const memory = `now ${bytes(numberOf(of('used_memory')))} of ${maxMemory === 0 ? 'any amount' : bytes(maxMemory)}, policy ${of('maxmemory_policy')}`;
   const kinds = [
     ['evicted keys', 'evicted_keys', `maxmemory was reached, and keys made room (${memory})`],
     ['evicted clients', 'evicted_clients', 'the buffers of all clients took more than maxmemory-clients'],

@@ -1,20 +1,20 @@
 import { StackError } from '../../../base/errors.ts';
 import { numberOf } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
-import type { Open } from '../../system.ts';
+import type { OpenProbe } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
-import { probeOf } from './probe.ts';
+import { createRedisProbe } from './probe.ts';
 
 /** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */
-const mostClients = 1_000;
+const maxClients = 1_000;
 
 /** Lists the clients of one Redis server, excluding paws-top, Sentinels and replication connections. */
-export const openRedisSessionsProbe: Open<readonly Session[]> = (access, deadlineMs) =>
-  probeOf(access, deadlineMs, async (send, subject) => {
+export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, deadlineMs) =>
+  createRedisProbe(access, deadlineMs, async (send, subject) => {
     const [info] = await send([['info', 'clients']]);
     const clients = numberOf(parseInfo(String(info)).get('connected_clients'));
-    if (clients > mostClients) {
-      throw new StackError('rejected', `${subject} has ${clients} clients: more than ${mostClients} are not listed`);
+    if (clients > maxClients) {
+      throw new StackError('rejected', `${subject} has ${clients} clients: more than ${maxClients} are not listed`);
     }
     return parseClients(String((await send([['client', 'list']]))[0]));
   });
@@ -27,7 +27,7 @@ export const parseClients = (text: string): readonly Session[] =>
     );
     const of = (name: string): string => fields.get(name) ?? '';
     const flags = of('flags');
-    if (of('id') === '' || isOwn(of('name'), flags)) return [];
+    if (of('id') === '' || isInternalClient(of('name'), flags)) return [];
     const idle = numberOf(of('idle'));
     const command = of('cmd').replace('|', ' ');
     return [
@@ -53,4 +53,5 @@ export const parseClients = (text: string): readonly Session[] =>
   });
 
 /** Matches replicas and masters (CLIENT LIST flags S and M), Sentinels (named as in src/sentinel.c) and paws-top. */
-const isOwn = (name: string, flags: string): boolean => /[SM]/.test(flags) || /^(sentinel-|paws-top$)/.test(name);
+const isInternalClient = (name: string, flags: string): boolean =>
+  /[SM]/.test(flags) || /^(sentinel-|paws-top$)/.test(name);

@@ -1,8 +1,8 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Ailment, Check } from '../../kit/check.ts';
-import { unlinked } from '../../kit/facts-lines.ts';
+import type { Check, CheckProblem } from '../../kit/check.ts';
+import { unlinkedRedisNodes } from '../../kit/facts-lines.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
-import { saidBy } from '../../patroni/doctor/checks-streams.ts';
+import { diagnoseFromLog } from '../../patroni/doctor/checks-streams.ts';
 
 const replication = 'redis src/replication.c';
 
@@ -35,16 +35,16 @@ const linkCauses: readonly RestartCause[] = [
 ];
 
 /** Logged once for each full resync. */
-const copied = /MASTER <-> REPLICA sync: Loading DB in memory/;
+const fullResyncPattern = /MASTER <-> REPLICA sync: Loading DB in memory/;
 /** One full resync is normal after startup, and a second one after a failover. */
-const manyCopies = 3;
-const withinMs = 120_000;
+const resyncLoopThreshold = 3;
+const resyncWindowMs = 120_000;
 
-/** Returns the full resync messages logged within `withinMs` before the last log line. */
-function copiesIn(lines: readonly string[]): readonly string[] {
+/** Returns the full resync messages logged within `resyncWindowMs` before the last log line. */
+function recentFullResyncs(lines: readonly string[]): readonly string[] {
   const at = (line = ''): number => Date.parse(/\d+ \w{3} \d{4} [\d:.]+/.exec(line)?.[0] ?? '');
   const last = at(lines.at(-1));
-  return lines.filter((line) => copied.test(line) && last - at(line) < withinMs);
+  return lines.filter((line) => fullResyncPattern.test(line) && last - at(line) < resyncWindowMs);
 }
 
 /** Checks for Redis nodes whose password was changed and for replicas that have no link to their master. */
@@ -56,7 +56,7 @@ export const redisLinkChecks: readonly Check[] = [
     why: 'Sentinels, replicas and the application are refused as we are: a master is replaced, and what it goes on taking from those who know its new password is lost.',
     mend: 'Restart it: what CONFIG SET has changed is gone then. To change the password for good, change it for all of them.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/security/acl/ (requirepass)',
-    find: refusing,
+    find: findChangedPasswords,
   },
   {
     id: 'redis.link',
@@ -65,41 +65,44 @@ export const redisLinkChecks: readonly Check[] = [
     why: 'A replica without a link gets no writes: what its master takes meanwhile stands on fewer nodes, and is lost with them.',
     mend: 'Read its log: paws-top logs SERVICE.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/',
-    find: unfollowing,
+    find: findBrokenReplicationLinks,
   },
 ];
 
 /** Finds nodes that reject our password. NOAUTH is ignored: it means that we have no password, not that it changed. */
-function refusing({ seen }: DoctorFacts): readonly Ailment[] {
+function findChangedPasswords({ seen }: DoctorFacts): readonly CheckProblem[] {
   const master = seen?.report.redis?.master ?? null;
   return (seen?.snapshot.redis ?? []).flatMap(({ name, container, reading: { problem, value } }) => {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
     // A node that has never answered may also have been the master.
     const replaced = master !== null && master !== name && value?.role !== 'slave';
-    const beside = replaced ? `; if it was master before ${master}, what it still takes will be lost` : '';
-    const text = `it wants another password than its container was started with${beside}`;
+    const dataLossWarning = replaced ? `; if it was master before ${master}, what it still takes will be lost` : '';
+    const text = `it wants another password than its container was started with${dataLossWarning}`;
     const mend = `Restart it: what CONFIG SET has changed is gone then. To change the password for good, change it for all of them.\ndocker restart ${container}`;
     return [{ level: 'bad', subject: name, text, how: `AUTH: ${problem.message}`, mend }];
   });
 }
 
 /** Marks a recovery, so earlier errors no longer apply. A replica that logged no error since then may just be slow. */
-const linked = /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
+const linkRestoredPattern =
+  /Successful partial resynchronization|REPLICA sync: (Finished|Master accepted)|MASTER MODE enabled/;
 
-function unfollowing({ seen, lastLines }: DoctorFacts): readonly Ailment[] {
-  return unlinked(seen).flatMap((row) => {
+function findBrokenReplicationLinks({ seen, lastLines }: DoctorFacts): readonly CheckProblem[] {
+  return unlinkedRedisNodes(seen).flatMap((row) => {
     const lines = lastLines[row.container ?? ''] ?? [];
-    const copies = copiesIn(lines);
-    if (copies.length < manyCopies) {
-      const since = { [row.container ?? '']: lines.slice(lines.findLastIndex((line) => linked.test(line)) + 1) };
-      return saidBy(row, 'it has no link to its master', { lastLines: since, causes: linkCauses });
+    const resyncs = recentFullResyncs(lines);
+    if (resyncs.length < resyncLoopThreshold) {
+      const since = {
+        [row.container ?? '']: lines.slice(lines.findLastIndex((line) => linkRestoredPattern.test(line)) + 1),
+      };
+      return diagnoseFromLog(row, 'it has no link to its master', { lastLines: since, causes: linkCauses });
     }
     return [
       {
         level: 'bad',
         subject: row.name,
         text: `it copies all of its master again and again, and is cut off before it has caught up`,
-        how: `it said ${copies.length} times: ${copies.at(-1)?.trim()}`,
+        how: `it said ${resyncs.length} times: ${resyncs.at(-1)?.trim()}`,
         mend: 'Give the master more room for what is written meanwhile, in redis-cli there:\nCONFIG SET client-output-buffer-limit "replica 0 0 0"',
       },
     ];

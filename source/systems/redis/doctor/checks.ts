@@ -1,7 +1,7 @@
 import { list } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
-import type { Ailment, Check } from '../../kit/check.ts';
-import { claimsOf, heldUp, replicatedRedis, sizeOf } from '../../kit/facts-seen.ts';
+import type { Check, CheckProblem } from '../../kit/check.ts';
+import { clientBlockingProblems, memberCountOf, probeResultsOf, replicatedRedis } from '../../kit/facts-seen.ts';
 import type { RedisFacts } from './examined.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';
@@ -15,7 +15,8 @@ export const redisChecks: readonly Check[] = [
     why: 'A master that was replaced cannot follow the new one without its password: it comes back and stays behind.',
     mend: 'Set masterauth to the password of the others, in its configuration: every node is a replica some day.',
     source: `${replication} (setting a replica to authenticate to a master)`,
-    find: (facts) => replicatedRedis(facts).flatMap((nodes) => withoutMasterauth(nodes, rolesChange(facts))),
+    find: (facts) =>
+      replicatedRedis(facts).flatMap((nodes) => findMissingMasterauth(nodes, hasAutomaticFailover(facts))),
   },
   {
     id: 'redis.requirepass',
@@ -24,7 +25,7 @@ export const redisChecks: readonly Check[] = [
     why: 'Clients, replicas and Sentinels use one password for all: after a failover they are refused, or let in without.',
     mend: 'Set the same requirepass on every node.',
     source: `${replication} (setting a replica to authenticate to a master)`,
-    find: (facts) => replicatedRedis(facts).flatMap(unevenPasswords),
+    find: (facts) => replicatedRedis(facts).flatMap(findInconsistentPasswords),
   },
   {
     id: 'redis.persistence',
@@ -33,7 +34,7 @@ export const redisChecks: readonly Check[] = [
     why: 'A master that restarts empty before anybody noticed is copied by its replicas, which then are empty too.',
     mend: 'CONFIG SET appendonly yes, then CONFIG REWRITE.',
     source: `${replication} (safety of replication when master has persistence turned off)`,
-    find: (facts) => replicatedRedis(facts).flatMap(withoutPersistence),
+    find: (facts) => replicatedRedis(facts).flatMap(findMissingPersistence),
   },
   {
     id: 'redis.replica-writable',
@@ -42,7 +43,7 @@ export const redisChecks: readonly Check[] = [
     why: 'What is written to a replica is on no other node, and gone when it next copies its master.',
     mend: 'CONFIG SET replica-read-only yes, then CONFIG REWRITE.',
     source: `${replication} (read-only replica)`,
-    find: (facts) => replicatedRedis(facts).flatMap(writableReplicas),
+    find: (facts) => replicatedRedis(facts).flatMap(findWritableReplicas),
   },
   {
     id: 'redis.no-candidate',
@@ -52,7 +53,9 @@ export const redisChecks: readonly Check[] = [
     mend: 'CONFIG SET replica-priority 100 on a replica, then CONFIG REWRITE.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/ (replicas priority)',
     find: (facts) =>
-      rolesChange(facts) ? replicatedRedis(facts).flatMap((nodes) => withoutCandidate(nodes, facts)) : [],
+      hasAutomaticFailover(facts)
+        ? replicatedRedis(facts).flatMap((nodes) => findMissingFailoverCandidate(nodes, facts))
+        : [],
   },
   {
     id: 'redis.eviction',
@@ -61,7 +64,7 @@ export const redisChecks: readonly Check[] = [
     why: 'A full node then drops keys by itself: data that was acknowledged vanishes, and looks like a lost write.',
     mend: 'CONFIG SET maxmemory-policy noeviction, then CONFIG REWRITE; unless it is a cache and nothing else.',
     source: 'https://redis.io/docs/latest/develop/reference/eviction/',
-    find: ({ redis }) => redis.flatMap(evicting),
+    find: ({ redis }) => redis.flatMap(findEvictionPolicy),
   },
   {
     id: 'redis.writes',
@@ -71,33 +74,33 @@ export const redisChecks: readonly Check[] = [
     mend: 'Its log says why.',
     source:
       'redis.io/docs/latest/operate/oss_and_stack/management/persistence/; redis.conf (stop-writes-on-bgsave-error, min-replicas-to-write)',
-    find: (facts) => heldUp(facts, 'redis'),
+    find: (facts) => clientBlockingProblems(facts, 'redis'),
   },
 ];
 
 /** Without Sentinels, roles change only through manual intervention. */
-const rolesChange = (facts: DoctorFacts): boolean => sizeOf(facts, 'sentinel') > 0;
+const hasAutomaticFailover = (facts: DoctorFacts): boolean => memberCountOf(facts, 'sentinel') > 0;
 
-function withoutMasterauth(redis: readonly RedisFacts[], rolesChange: boolean): readonly Ailment[] {
+function findMissingMasterauth(redis: readonly RedisFacts[], hasAutomaticFailover: boolean): readonly CheckProblem[] {
   if (!redis.some(({ requirepassSet }) => requirepassSet)) return [];
   return redis
     .filter(({ masterauthSet }) => !masterauthSet)
     .map(({ member }) => ({
-      level: rolesChange ? 'bad' : 'warning',
+      level: hasAutomaticFailover ? 'bad' : 'warning',
       subject: member,
       text: 'it has no masterauth, but the nodes want a password',
       how: 'CONFIG GET masterauth is empty',
     }));
 }
 
-function unevenPasswords(redis: readonly RedisFacts[]): readonly Ailment[] {
-  const open = redis.filter(({ requirepassSet }) => !requirepassSet).map(({ member }) => member);
-  if (open.length === 0 || open.length === redis.length) return [];
-  const text = `no password on ${list(open)}, one on the others`;
+function findInconsistentPasswords(redis: readonly RedisFacts[]): readonly CheckProblem[] {
+  const passwordless = redis.filter(({ requirepassSet }) => !requirepassSet).map(({ member }) => member);
+  if (passwordless.length === 0 || passwordless.length === redis.length) return [];
+  const text = `no password on ${list(passwordless)}, one on the others`;
   return [{ level: 'bad', subject: null, text, how: 'CONFIG GET requirepass' }];
 }
 
-function withoutPersistence(redis: readonly RedisFacts[]): readonly Ailment[] {
+function findMissingPersistence(redis: readonly RedisFacts[]): readonly CheckProblem[] {
   return redis
     .filter(({ config }) => config.appendonly === 'no' && config.save === '')
     .map(({ member }) => ({
@@ -108,23 +111,23 @@ function withoutPersistence(redis: readonly RedisFacts[]): readonly Ailment[] {
     }));
 }
 
-function withoutCandidate(redis: readonly RedisFacts[], facts: DoctorFacts): readonly Ailment[] {
-  const roles = new Map(claimsOf(facts, 'redis').map(({ member, claim }) => [member, claim.role]));
+function findMissingFailoverCandidate(redis: readonly RedisFacts[], facts: DoctorFacts): readonly CheckProblem[] {
+  const roles = new Map(probeResultsOf(facts, 'redis').map(({ member, claim }) => [member, claim.role]));
   const replicas = redis.filter(({ member }) => roles.get(member) === 'slave');
-  const barred = replicas.filter(({ config }) => config['replica-priority'] === '0').map(({ member }) => member);
-  if (barred.length === 0 || barred.length < replicas.length) return [];
-  const text = `no replica may be promoted: replica-priority is 0 on ${list(barred)}`;
+  const unpromotable = replicas.filter(({ config }) => config['replica-priority'] === '0').map(({ member }) => member);
+  if (unpromotable.length === 0 || unpromotable.length < replicas.length) return [];
+  const text = `no replica may be promoted: replica-priority is 0 on ${list(unpromotable)}`;
   return [{ level: 'bad', subject: null, text, how: 'CONFIG GET replica-priority' }];
 }
 
-function evicting({ member, config }: RedisFacts): readonly Ailment[] {
+function findEvictionPolicy({ member, config }: RedisFacts): readonly CheckProblem[] {
   const { maxmemory, 'maxmemory-policy': policy } = config;
   if (maxmemory === undefined || maxmemory === '0' || policy === undefined || policy === 'noeviction') return [];
   const text = `it drops keys when its memory is full (${policy})`;
   return [{ level: 'warning', subject: member, text, how: 'CONFIG GET maxmemory-policy' }];
 }
 
-function writableReplicas(redis: readonly RedisFacts[]): readonly Ailment[] {
+function findWritableReplicas(redis: readonly RedisFacts[]): readonly CheckProblem[] {
   return redis
     .filter(({ config }) => config['replica-read-only'] === 'no')
     .map(({ member }) => ({

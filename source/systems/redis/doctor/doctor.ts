@@ -1,10 +1,11 @@
 import type { Examination } from '../../system.ts';
 import { redisChecks } from './checks.ts';
 import { redisLinkChecks } from './checks-links.ts';
-import { readRedis } from './examine.ts';
+import { readRedisFacts } from './examine.ts';
 import type { RedisFacts } from './examined.ts';
 
 export const examination: Examination<RedisFacts> = {
   checks: [...redisChecks, ...redisLinkChecks],
-  read: ({ access }, { unread }) => unread.attempt(`The settings of ${access.member.name}`, () => readRedis(access)),
+  read: ({ access }, { unread }) =>
+    unread.attempt(`The settings of ${access.member.name}`, () => readRedisFacts(access)),
 };

@@ -1,5 +1,5 @@
 import type { Access } from '../../../engine/types.ts';
-import { askDeadlineMs } from '../../kit/facts-unread.ts';
+import { doctorQueryTimeoutMs } from '../../kit/facts-unread.ts';
 import { fieldsOf, textOf } from '../../kit/fields.ts';
 import { parseInfo } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
@@ -21,13 +21,13 @@ const settings = [
 const secrets = ['masterauth', 'requirepass'];
 
 /** Reads a server's settings with CONFIG GET and INFO. Passwords are redacted to set or not set. @throws StackError */
-export async function readRedis(access: Access): Promise<RedisFacts> {
-  const session = openRedisSession(access, askDeadlineMs);
+export async function readRedisFacts(access: Access): Promise<RedisFacts> {
+  const session = openRedisSession(access, doctorQueryTimeoutMs);
   try {
     // One command per setting: CONFIG GET accepts several names only since Redis 7.
     const names = [...settings, ...secrets];
-    const asked = names.map((name) => ['config', 'get', name] as const);
-    const [info, ...replies] = await session.ask(['info', 'server'], ...asked);
+    const commands = names.map((name) => ['config', 'get', name] as const);
+    const [info, ...replies] = await session.ask(['info', 'server'], ...commands);
     const found = Object.assign({}, ...replies.map((reply) => fieldsOf(fieldsOfReply(reply)))) as Record<
       string,
       unknown

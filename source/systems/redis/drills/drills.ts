@@ -1,14 +1,21 @@
 import { byName } from '../../../base/topology.ts';
-import { type Breakable, heldFor, mended, newLeader, nothingToMend, only } from '../../kit/drills/breakable.ts';
+import {
+  type DrillSupport,
+  holdFor,
+  holdUntilRecovered,
+  listOfName,
+  newLeader,
+  nothingToUndo,
+} from '../../kit/drills/breakable.ts';
 import { predictRedis } from './predict.ts';
 
 /** The old master is demoted after the Sentinel's next INFO poll, sent every 10 s (sentinel.c, SENTINEL_INFO_PERIOD). */
-const twoMasters = 12_000;
+const splitBrainWindowMs = 12_000;
 
-export const drills: Breakable = {
+export const drills: DrillSupport = {
   roles: {
     master: {
-      of: ({ redis }) => only(redis?.master),
+      of: ({ redis }) => listOfName(redis?.master),
       missing: 'no Redis master can be seen: wait until there is one',
     },
     replica: {
@@ -28,7 +35,7 @@ export const drills: Breakable = {
       does: 'Kills the container of the Redis master (SIGKILL); the Sentinels promote a replica.',
       breaks: [{ fault: { kind: 'kill' }, target: 'redis.master' }],
       expects: { redis: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'redis-master-pause',
@@ -36,7 +43,7 @@ export const drills: Breakable = {
       does: 'Freezes the container of the Redis master; it is still a master when it wakes up.',
       breaks: [{ fault: { kind: 'pause' }, target: 'redis.master' }],
       expects: { redis: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'redis-master-partition',
@@ -44,7 +51,7 @@ export const drills: Breakable = {
       does: 'Cuts the Redis master from all other members by firewall, while clients on the host still write to it.',
       breaks: [{ fault: { kind: 'partition', from: 'all' }, target: 'redis.master' }],
       expects: { redis: newLeader },
-      ...mended,
+      ...holdUntilRecovered,
     },
     {
       id: 'redis-failover',
@@ -52,7 +59,7 @@ export const drills: Breakable = {
       does: 'SENTINEL FAILOVER as it is: the old master goes on taking writes beside the new one for about 10 s.',
       breaks: [{ fault: { kind: 'sentinel-failover' }, target: 'redis.master' }],
       expects: { redis: newLeader },
-      ...heldFor(twoMasters),
+      ...holdFor(splitBrainWindowMs),
     },
     {
       id: 'redis-switchover',
@@ -60,7 +67,7 @@ export const drills: Breakable = {
       does: 'The planned switchover of paws-top: writes are held until the replica has them all, then it is promoted.',
       breaks: [{ fault: { kind: 'redis-switchover' }, target: 'redis.master' }],
       expects: { redis: { ...newLeader, loss: 'none' } },
-      ...nothingToMend,
+      ...nothingToUndo,
     },
   ],
   predict: predictRedis,

@@ -2,24 +2,24 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
 import {
-  type Answer,
-  choreDeadlineMs,
+  finalReadTimeoutMs,
+  type LedgerConnection,
   type LedgerStore,
-  type Line,
-  readDeadlineMs,
-  wayTo,
+  ledgerAccessOf,
+  ledgerRequestTimeoutMs,
+  type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
 import { failure, messageOf, socketFailure } from '../../kit/failures.ts';
-import { type Command, explainRedis, openRedisClient, type RedisClient } from '../ask/client.ts';
+import { explainRedis, openRedisClient, type RedisClient, type RedisCommand } from '../ask/client.ts';
 
 /** A deletion reaches the replicas within milliseconds, unless one of them is being promoted. */
-const goneDeadlineMs = 2_000;
-const goneLookMs = 100;
+const deletionTimeoutMs = 2_000;
+const deletionPollMs = 100;
 
 /** Expiry of the ledger key in case a run is never cleaned up; much longer than any run. */
-const keptS = 86_400;
+const ledgerTtlSeconds = 86_400;
 
 /**
  * Errors raised before a command is executed (server.c, processCommand), so the write had no effect. This includes
@@ -33,14 +33,14 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
 
   /** Sends commands to a member over a new connection. Returns null if the member is not a master. */
   const onMaster = async (
-    way: Access,
-    commands: readonly Command[],
-    deadlineMs = choreDeadlineMs,
+    memberAccess: Access,
+    commands: readonly RedisCommand[],
+    timeoutMs = ledgerRequestTimeoutMs,
   ): Promise<readonly unknown[] | null> => {
-    const subject = subjectOf(way.member.name, way.endpoint);
-    const client = openClient(way, deadlineMs);
+    const subject = subjectOf(memberAccess.member.name, memberAccess.endpoint);
+    const client = openRedisMemberClient(memberAccess, timeoutMs);
     try {
-      return await withinDeadline(askMaster(client, commands), deadlineMs, subject);
+      return await withMemberTimeout(sendIfMaster(client, commands), timeoutMs, subject);
     } catch (error) {
       throw explainRedis(error, subject) ?? socketFailure(subject, error);
     } finally {
@@ -48,11 +48,11 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
     }
   };
   /** Runs the commands on the first master that answers, trying the members in order. */
-  const onAnyMaster = async (...commands: Command[]): Promise<readonly unknown[]> => {
+  const onAnyMaster = async (...commands: RedisCommand[]): Promise<readonly unknown[]> => {
     let last: unknown = null;
-    for (const way of access) {
+    for (const memberAccess of access) {
       try {
-        const replies = await onMaster(way, commands);
+        const replies = await onMaster(memberAccess, commands);
         if (replies !== null) return replies;
       } catch (error) {
         last = error;
@@ -65,19 +65,25 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
    * Whether the key could reappear from this member: it still has the key, or it is a disconnected replica that may be
    * about to be promoted. False if it does not answer, because a returning replica resyncs from its master.
    */
-  const mayKeep = async (way: Access): Promise<boolean> => {
-    const client = openClient(way, choreDeadlineMs);
-    const asked = client.send([['role'], ['exists', key]]).then(([role, has]) => isAstray(role) || has !== 0);
-    return withinDeadline(asked, choreDeadlineMs, subjectOf(way.member.name, way.endpoint))
+  const mayRetainKey = async (memberAccess: Access): Promise<boolean> => {
+    const client = openRedisMemberClient(memberAccess, ledgerRequestTimeoutMs);
+    const pending = client
+      .send([['role'], ['exists', key]])
+      .then(([role, has]) => isDisconnectedReplica(role) || has !== 0);
+    return withMemberTimeout(
+      pending,
+      ledgerRequestTimeoutMs,
+      subjectOf(memberAccess.member.name, memberAccess.endpoint),
+    )
       .catch(() => false)
       .finally(() => client.close());
   };
 
   /** Deletes the key on every master, because during a split brain it is unknown which one will remain master. */
   const unlinkOnMasters = async (): Promise<void> => {
-    const asked = await Promise.allSettled(access.map((way) => onMaster(way, [['unlink', key]])));
-    if (asked.some((one) => one.status === 'fulfilled' && one.value !== null)) return;
-    const refused = asked.find((one) => one.status === 'rejected');
+    const pending = await Promise.allSettled(access.map((memberAccess) => onMaster(memberAccess, [['unlink', key]])));
+    if (pending.some((one) => one.status === 'fulfilled' && one.value !== null)) return;
+    const refused = pending.find((one) => one.status === 'rejected');
     throw refused?.reason ?? new StackError('rejected', 'No Redis member is a master');
   };
 
@@ -85,35 +91,35 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
     system: 'redis',
     spread: false,
     mostHung: Number.POSITIVE_INFINITY,
-    connect: (member) => openLine(wayTo(access, member), key),
+    connect: (member) => openLedgerConnection(ledgerAccessOf(access, member), key),
     async prepare() {
       const [policy] = await onAnyMaster(['config', 'get', 'maxmemory-policy']);
       // Set an expiry only under noeviction: volatile-* policies evict expiring keys, which would look like data loss.
       const expires = settingOf(policy) === 'noeviction';
-      const mark: Command[] = expires ? [['expire', key, String(keptS)]] : [];
-      await onAnyMaster(['sadd', key, began], ...mark);
+      const mark: RedisCommand[] = expires ? [['expire', key, String(ledgerTtlSeconds)]] : [];
+      await onAnyMaster(['sadd', key, placeholderElement], ...mark);
     },
     async read(member) {
-      const way = wayTo(access, member);
-      const replies = await onMaster(way, [['smembers', key]], readDeadlineMs);
+      const memberAccess = ledgerAccessOf(access, member);
+      const replies = await onMaster(memberAccess, [['smembers', key]], finalReadTimeoutMs);
       if (replies === null) throw failure('rejected', member, undefined, 'it is not a master');
       const ids = replies[0];
       if (!Array.isArray(ids)) throw ids instanceof Error ? ids : failure('garbage', member);
-      return new Set(ids.map(String).filter((id) => id !== began));
+      return new Set(ids.map(String).filter((id) => id !== placeholderElement));
     },
     async durability() {
       const names = ['appendonly', 'appendfsync', 'min-replicas-to-write', 'maxmemory-policy'];
-      const replies = await onAnyMaster(...names.map((name): Command => ['config', 'get', name]));
+      const replies = await onAnyMaster(...names.map((name): RedisCommand => ['config', 'get', name]));
       const [appendonly, appendfsync, minReplicas, policy] = replies.map(settingOf);
       const file = appendonly === 'no' ? 'no append-only file' : `appendfsync ${appendfsync ?? 'unknown'}`;
       const evicts = policy === 'noeviction' ? '' : `; maxmemory-policy ${policy ?? 'unknown'} may evict ids`;
       return `asynchronous replication; ${file}; min-replicas-to-write ${minReplicas ?? 'unknown'}${evicts}`;
     },
     async clean() {
-      const deadline = performance.now() + goneDeadlineMs;
+      const deadline = performance.now() + deletionTimeoutMs;
       for (;;) {
         await unlinkOnMasters();
-        const kept = await Promise.all(access.map(mayKeep));
+        const kept = await Promise.all(access.map(mayRetainKey));
         const first = access[kept.indexOf(true)];
         if (first === undefined) return;
         if (performance.now() >= deadline) {
@@ -122,22 +128,25 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
             `${first.member.name} does not follow its master yet, and keeps the ledger`,
           );
         }
-        await sleep(goneLookMs);
+        await sleep(deletionPollMs);
       }
     },
   };
 }
 
 /** Placeholder element that creates the key, so that its expiry is set before the first ID is written. */
-const began = 'began';
+const placeholderElement = 'began';
 
-export function openClient(way: Access, deadlineMs: number): RedisClient {
-  const { endpoint, member } = way;
+export function openRedisMemberClient(memberAccess: Access, timeoutMs: number): RedisClient {
+  const { endpoint, member } = memberAccess;
   if (endpoint === null) throw failure('unreachable', member.name, undefined, 'no published port, no address');
-  return openRedisClient(endpoint, way, deadlineMs);
+  return openRedisClient(endpoint, memberAccess, timeoutMs);
 }
 
-async function askMaster(client: RedisClient, commands: readonly Command[]): Promise<readonly unknown[] | null> {
+async function sendIfMaster(
+  client: RedisClient,
+  commands: readonly RedisCommand[],
+): Promise<readonly unknown[] | null> {
   if (!(await isMaster(client))) return null;
   const replies = await client.send(commands);
   const refused = replies.find((reply) => reply instanceof Error && !/^(NOPERM|ERR unknown)/.test(reply.message));
@@ -153,21 +162,22 @@ export async function isMaster(client: RedisClient): Promise<boolean> {
 }
 
 /** A replica's ROLE reply is `slave`, host, port, state: https://redis.io/docs/latest/commands/role/ */
-const isAstray = (role: unknown): boolean => Array.isArray(role) && role[0] === 'slave' && role[3] !== 'connected';
+const isDisconnectedReplica = (role: unknown): boolean =>
+  Array.isArray(role) && role[0] === 'slave' && role[3] !== 'connected';
 
 /** Returns the value from a CONFIG GET reply, or null if the command was not permitted. */
 const settingOf = (reply: unknown): string | null => (Array.isArray(reply) ? String(reply[1] ?? '') : null);
 
-function openLine(way: Access, key: string): Line {
-  const client = openClient(way, choreDeadlineMs);
+function openLedgerConnection(memberAccess: Access, key: string): LedgerConnection {
+  const client = openRedisMemberClient(memberAccess, ledgerRequestTimeoutMs);
   return {
     check: () => isMaster(client),
     async write(id) {
       try {
         const [reply] = await client.send([['sadd', key, id]]);
-        return reply === 1 ? { outcome: 'acked' } : classify(reply);
+        return reply === 1 ? { outcome: 'acked' } : classifyRedisWriteError(reply);
       } catch (error) {
-        return classify(error);
+        return classifyRedisWriteError(error);
       }
     },
     isDead: () => client.isDead?.() ?? false,
@@ -175,7 +185,7 @@ function openLine(way: Access, key: string): Line {
   };
 }
 
-export function classify(reply: unknown): Answer {
+export function classifyRedisWriteError(reply: unknown): WriteOutcome {
   const text = messageOf(reply);
   if (refusals.test(text)) return { outcome: 'failed', why: text, readOnly: /^READONLY/.test(text) };
   // ioredis reports this error for a command that it never sent because the connection was gone.

@@ -1,23 +1,23 @@
 import { StackError } from '../../../base/errors.ts';
 import { list } from '../../../base/format.ts';
-import { answering } from '../../kit/actions/targets.ts';
+import { respondingMembers } from '../../kit/actions/targets.ts';
 import { textOf } from '../../kit/fields.ts';
 import { previewOf } from '../../kit/preview.ts';
-import type { Action, ActionMeans, Seen } from '../../kit/types.ts';
+import type { Action, ActionDependencies, StackState } from '../../kit/types.ts';
 import { openRedisSession } from '../ask/session.ts';
 
-const askDeadlineMs = 2_000;
+const queryTimeoutMs = 2_000;
 
 const base = { scope: 'cluster', system: 'sentinel', many: false, ask: null } as const;
 
-const masterNameOf = ({ report }: Seen): string | null => report.redis?.masterName ?? null;
+const masterNameOf = ({ report }: StackState): string | null => report.redis?.masterName ?? null;
 
 /** Returns the Sentinel's CKQUORUM reply. @throws StackError with the Sentinel's message if a failover is not possible */
-async function canFailOver(means: ActionMeans, name: string, masterName: string): Promise<string> {
-  const ways = await means.access();
-  const way = ways.find(({ member }) => member.system === 'sentinel' && member.name === name);
-  if (way === undefined) throw new StackError('unreachable', `no way to ${name} is known`);
-  const session = openRedisSession(way, askDeadlineMs);
+async function checkQuorum(means: ActionDependencies, name: string, masterName: string): Promise<string> {
+  const connections = await means.access();
+  const connection = connections.find(({ member }) => member.system === 'sentinel' && member.name === name);
+  if (connection === undefined) throw new StackError('unreachable', `no way to ${name} is known`);
+  const session = openRedisSession(connection, queryTimeoutMs);
   try {
     return textOf((await session.ask(['sentinel', 'ckquorum', masterName]))[0]);
   } finally {
@@ -38,7 +38,7 @@ const reset: Action = {
   },
   async preview({ seen }) {
     const name = masterNameOf(seen);
-    const names = answering('sentinel', seen);
+    const names = respondingMembers('sentinel', seen);
     return previewOf({
       effects: [
         'One after the other, so that a majority can fail over throughout; each is awaited until it knows the others and the replicas again, about 10 s.',
@@ -64,20 +64,22 @@ const ckquorum: Action = {
   preview: async ({ seen }) =>
     previewOf({
       effects: ['Nothing is changed.'],
-      literal: answering('sentinel', seen).map((name) => `SENTINEL CKQUORUM ${masterNameOf(seen)}   # at ${name}`),
+      literal: respondingMembers('sentinel', seen).map(
+        (name) => `SENTINEL CKQUORUM ${masterNameOf(seen)}   # at ${name}`,
+      ),
       choices: [{ id: 'go', label: 'check' }],
     }),
   async run({ means, seen, say }) {
     const masterName = masterNameOf(seen) ?? '';
-    const names = answering('sentinel', seen);
+    const names = respondingMembers('sentinel', seen);
     const lacking: string[] = [];
     for (const name of names) {
-      const said = await canFailOver(means, name, masterName).catch((error: unknown) => {
+      const reply = await checkQuorum(means, name, masterName).catch((error: unknown) => {
         if (!(error instanceof StackError)) throw error;
         lacking.push(name);
         return error.message;
       });
-      say(`${name}: ${said}`);
+      say(`${name}: ${reply}`);
     }
     if (lacking.length > 0) throw new StackError('rejected', `${list(lacking)}: a dead master could not be replaced`);
     return `${list(names)} can fail over: quorum and majority can be reached`;

@@ -1,7 +1,7 @@
 import { byName } from '../../../base/topology.ts';
-import { aWhile, type Breakable, goesOn, heldFor } from '../../kit/drills/breakable.ts';
+import { type DrillSupport, holdFor, noDowntime, observationMs } from '../../kit/drills/breakable.ts';
 
-export const drills: Breakable = {
+export const drills: DrillSupport = {
   roles: {
     any: {
       of: ({ sentinel }) =>
@@ -19,8 +19,8 @@ export const drills: Breakable = {
       label: 'kill Sentinel',
       does: 'Kills a Sentinel; the others keep their majority, and writes go on.',
       breaks: [{ fault: { kind: 'kill' }, target: 'sentinel.any' }],
-      expects: { redis: goesOn },
-      ...heldFor(aWhile),
+      expects: { redis: noDowntime },
+      ...holdFor(observationMs),
     },
   ],
   obstacles: ({ report }) =>

@@ -1,16 +1,16 @@
 import { memberAt } from '../../../base/members.ts';
-import type { Push } from '../../../base/push.ts';
+import type { PushNotification } from '../../../base/push.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { SentinelMaster } from '../../../base/usage.ts';
-import { disagreementOf, newMaster } from './facts.ts';
-import { ofMaster, partsOf } from './messages.ts';
+import { disagreementOf, newMasterFacts } from './facts.ts';
+import { masterEventTexts, splitSentinelMessage } from './messages.ts';
 
-export type SentinelEvent = NonNullable<Push['event']>;
+export type SentinelEvent = NonNullable<PushNotification['event']>;
 type Flag = 'sdown' | 'odown';
 const signs: Readonly<Record<Flag, string>> = { sdown: 's_down', odown: 'o_down' };
 
 /** The Sentinels' combined view of one monitored master. */
-type Group = {
+type MasterGroup = {
   /** By Sentinel: the master it has reported since the last master change, and (`epochs`) its configuration epoch. */
   readonly views: Map<string, string>;
   readonly epochs: Map<string, number>;
@@ -23,85 +23,85 @@ type Group = {
  * Turns the messages of several Sentinels into events, merging duplicates and reporting disagreements. `redis` is a
  * function because members come and go. Formats: redis docs/management/sentinel.md, "Pub/sub messages".
  */
-export function sentinelReader(redis: () => readonly Member[]) {
+export function createSentinelEventReader(redis: () => readonly Member[]) {
   /** Keyed by the master's name in Sentinel. */
-  const groups = new Map<string, Group>();
+  const groups = new Map<string, MasterGroup>();
   const flagged: Readonly<Record<Flag, Map<string, Set<string>>>> = { sdown: new Map(), odown: new Map() };
   /** Topics of the s_down and o_down flags that were last reported as set. */
-  const standing = new Set<string>();
+  const reportedFlags = new Set<string>();
   const topicOf = (flag: Flag, master: string) => `sentinel.${flag}.${master}`;
 
-  function groupOf(name: string): Group {
+  function groupOf(name: string): MasterGroup {
     const group = groups.get(name) ?? { views: new Map(), epochs: new Map(), agreed: null, split: null };
     groups.set(name, group);
     return group;
   }
 
-  const ours = (address: string): string | null => memberAt(redis(), address)?.name ?? null;
-  const say = (by: string | null, level: SentinelEvent['level'], text: string, subject: string | null) =>
+  const memberNameAt = (address: string): string | null => memberAt(redis(), address)?.name ?? null;
+  const makeEvent = (by: string | null, level: SentinelEvent['level'], text: string, subject: string | null) =>
     ({ source: 'sentinel', by, level, text, subject }) as const;
 
   /** Returns an event if the Sentinels started or stopped disagreeing, or now disagree differently. */
-  function agreement(group: Group, by: string): readonly SentinelEvent[] {
+  function agreementEvents(group: MasterGroup, by: string): readonly SentinelEvent[] {
     const now = disagreementOf([...group.views]);
     if (now === group.split) return [];
     group.split = now;
     const text = now ?? `Sentinels agree on ${group.agreed}`;
-    const event = say(by, now === null ? 'good' : 'warning', text, null);
+    const event = makeEvent(by, now === null ? 'good' : 'warning', text, null);
     return [{ ...event, fact: { topic: 'sentinel.agreement', value: now } }];
   }
 
-  function becomesMaster(group: Group, by: string, from: string | null, to: string): SentinelEvent {
+  function becomesMaster(group: MasterGroup, by: string, from: string | null, to: string): SentinelEvent {
     group.agreed = to;
     // Drop the outdated views: the other Sentinels need a moment to catch up, which is not a disagreement.
     for (const [name, master] of [...group.views]) if (master !== to) group.views.delete(name);
     for (const flag of ['sdown', 'odown'] as const) {
       flagged[flag].delete(to);
-      standing.delete(topicOf(flag, to));
+      reportedFlags.delete(topicOf(flag, to));
     }
     return {
-      ...say(by, 'info', `${to} is master${from === null ? '' : ` (was ${from})`}`, to),
+      ...makeEvent(by, 'info', `${to} is master${from === null ? '' : ` (was ${from})`}`, to),
       source: 'redis',
       mark: 'elected',
       fact: { topic: 'redis.master', value: to },
-      implies: newMaster(to),
+      implies: newMasterFacts(to),
     };
   }
 
-  function switched(group: Group, by: string, from: string, to: string): readonly SentinelEvent[] {
+  function switched(group: MasterGroup, by: string, from: string, to: string): readonly SentinelEvent[] {
     const { agreed } = group;
     group.views.set(by, to);
-    if (to === agreed) return group.split === null ? [] : agreement(group, by);
+    if (to === agreed) return group.split === null ? [] : agreementEvents(group, by);
     // A switch from a master other than the agreed one is a disagreement, not the next failover.
-    if (agreed !== null && from !== agreed) return agreement(group, by);
+    if (agreed !== null && from !== agreed) return agreementEvents(group, by);
     return [becomesMaster(group, by, from, to)];
   }
 
   /** Returns an event when the first Sentinel flags a master as down and when the last one clears the flag. */
-  function opinion(by: string, flag: Flag, master: string): readonly SentinelEvent[] {
+  function flagEvents(by: string, flag: Flag, master: string): readonly SentinelEvent[] {
     const topic = topicOf(flag, master);
     const set = (flagged[flag].get(master)?.size ?? 0) > 0;
-    if (set === standing.has(topic)) return [];
-    if (set) standing.add(topic);
-    else standing.delete(topic);
-    const event = say(by, set ? 'bad' : 'good', `${set ? '+' : '−'}${signs[flag]} ${master} · ${by}`, master);
+    if (set === reportedFlags.has(topic)) return [];
+    if (set) reportedFlags.add(topic);
+    else reportedFlags.delete(topic);
+    const event = makeEvent(by, set ? 'bad' : 'good', `${set ? '+' : '−'}${signs[flag]} ${master} · ${by}`, master);
     return [{ ...event, fact: { topic, value: set ? 'yes' : 'no' }, ...(set ? { mark: 'detected' as const } : {}) }];
   }
 
-  function hold(by: string, flag: Flag, set: boolean, master: string): void {
-    const who = flagged[flag].get(master) ?? new Set<string>();
-    if (set) who.add(by);
-    else who.delete(by);
-    flagged[flag].set(master, who);
+  function setFlag(by: string, flag: Flag, set: boolean, master: string): void {
+    const reporters = flagged[flag].get(master) ?? new Set<string>();
+    if (set) reporters.add(by);
+    else reporters.delete(by);
+    flagged[flag].set(master, reporters);
   }
 
-  function takeView(by: string, { name, address, configEpoch, sdown, odown }: SentinelMaster): string | null {
-    const master = ours(address);
+  function recordView(by: string, { name, address, configEpoch, sdown, odown }: SentinelMaster): string | null {
+    const master = memberNameAt(address);
     if (master === null) return null;
     groupOf(name).views.set(by, master);
     groupOf(name).epochs.set(by, configEpoch);
-    hold(by, 'sdown', sdown, master);
-    hold(by, 'odown', odown, master);
+    setFlag(by, 'sdown', sdown, master);
+    setFlag(by, 'odown', odown, master);
     return master;
   }
 
@@ -111,41 +111,43 @@ export function sentinelReader(redis: () => readonly Member[]) {
         words: [first = ''],
         address,
         from,
-      } = partsOf({ channel, message });
-      const subject = ours(address);
+      } = splitSentinelMessage({ channel, message });
+      const subject = memberNameAt(address);
       if (channel === '+switch-master') {
-        return subject === null ? [] : switched(groupOf(first), by, ours(from) ?? from, subject);
+        return subject === null ? [] : switched(groupOf(first), by, memberNameAt(from) ?? from, subject);
       }
       if (channel === '+tilt' || channel === '-tilt') {
         const on = channel === '+tilt';
-        const event = say(by, on ? 'bad' : 'good', `${by} ${on ? 'is in TILT' : 'has left TILT'}`, by);
+        const event = makeEvent(by, on ? 'bad' : 'good', `${by} ${on ? 'is in TILT' : 'has left TILT'}`, by);
         return [{ ...event, fact: { topic: `sentinel.tilt.${by}`, value: on ? 'yes' : 'no' } }];
       }
       if (subject === null) return [];
       if (first === 'slave' && channel === '+promoted-slave') {
-        return [{ ...say(by, 'info', `${subject} is promoted`, subject), mark: 'elected' }];
+        return [{ ...makeEvent(by, 'info', `${subject} is promoted`, subject), mark: 'elected' }];
       }
       if (first !== 'master') return [];
       const flag = /^[+-](sdown|odown)$/.exec(channel)?.[1] as Flag | undefined;
       if (flag !== undefined) {
-        hold(by, flag, channel.startsWith('+'), subject);
-        return opinion(by, flag, subject);
+        setFlag(by, flag, channel.startsWith('+'), subject);
+        return flagEvents(by, flag, subject);
       }
-      if (channel === '+elected-leader') return [say(by, 'info', `${by} leads the failover of ${subject}`, subject)];
-      const said = channel.startsWith('-failover-abort') ? ofMaster[channel]?.(subject) : undefined;
-      return said === undefined ? [] : [say(by, 'warning', said, subject)];
+      if (channel === '+elected-leader')
+        return [makeEvent(by, 'info', `${by} leads the failover of ${subject}`, subject)];
+      const abortText = channel.startsWith('-failover-abort') ? masterEventTexts[channel]?.(subject) : undefined;
+      return abortText === undefined ? [] : [makeEvent(by, 'warning', abortText, subject)];
     },
     /** Records a Sentinel's state on the first subscription, without emitting events. */
     seed(by: string, masters: readonly SentinelMaster[]): void {
       for (const master of masters) {
-        const view = takeView(by, master);
+        const view = recordView(by, master);
         groupOf(master.name).agreed ??= view;
-        if (view !== null) for (const flag of ['sdown', 'odown'] as const) opinion(by, flag, view); // baseline
+        if (view !== null) for (const flag of ['sdown', 'odown'] as const) flagEvents(by, flag, view); // baseline
       }
     },
     /** Clears a Sentinel's flags when its subscription is lost, because its state is then unknown. */
     lost(by: string): void {
-      for (const flag of ['sdown', 'odown'] as const) for (const who of flagged[flag].values()) who.delete(by);
+      for (const flag of ['sdown', 'odown'] as const)
+        for (const reporters of flagged[flag].values()) reporters.delete(by);
     },
     gone(by: string): void {
       this.lost(by);
@@ -165,27 +167,27 @@ export function sentinelReader(redis: () => readonly Member[]) {
       const events = masters.flatMap((found) => {
         const group = groupOf(found.name);
         const [known, before] = [group.agreed, group.epochs.get(by)];
-        const master = takeView(by, found);
+        const master = recordView(by, found);
         if (master === null) return [];
         watches = true;
-        const opinions = () => [
-          ...opinion(by, 'sdown', master),
-          ...opinion(by, 'odown', master),
-          ...agreement(group, by),
+        const currentEvents = () => [
+          ...flagEvents(by, 'sdown', master),
+          ...flagEvents(by, 'odown', master),
+          ...agreementEvents(group, by),
         ];
-        if (covered) return opinions();
+        if (covered) return currentEvents();
         if (master !== known) {
           missed.push(`meanwhile ${master} became master`);
-          return [becomesMaster(group, by, known, master), ...agreement(group, by)];
+          return [becomesMaster(group, by, known, master), ...agreementEvents(group, by)];
         }
         if (before !== undefined && found.configEpoch > before) {
           missed.push(`failovers may be missing: epoch ${before} → ${found.configEpoch}`);
         }
-        return opinions();
+        return currentEvents();
       });
-      if (!watches) return [say(null, 'warning', `${again}; it knows no master here`, by)];
+      if (!watches) return [makeEvent(null, 'warning', `${again}; it knows no master here`, by)];
       const level = missed.length === 0 ? 'info' : 'warning';
-      return [...events, say(null, level, `${again}; ${missed.join(', ') || 'nothing was missed'}`, by)];
+      return [...events, makeEvent(null, level, `${again}; ${missed.join(', ') || 'nothing was missed'}`, by)];
     },
   };
 }

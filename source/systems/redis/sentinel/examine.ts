@@ -1,6 +1,6 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
-import { orNull } from '../../kit/deadline.ts';
-import { askDeadlineMs, type Unread } from '../../kit/facts-unread.ts';
+import { nullOnFailure } from '../../kit/deadline.ts';
+import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/facts-unread.ts';
 import { type Fields, fieldsOf, listOf, numberOf, textOf } from '../../kit/fields.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
@@ -11,12 +11,12 @@ import { fieldsOfReply } from './probe.ts';
 type Monitored = SentinelFacts['monitors'][number];
 
 /** Reads a Sentinel's settings, and its config file, which is the only place that shows auth-pass. @throws StackError */
-export async function readSentinel(
+export async function readSentinelFacts(
   { access, details, engine }: ExaminedMember,
-  unread: Unread,
+  unread: ReadFailures,
 ): Promise<SentinelFacts> {
   const { name } = access.member;
-  const session = openRedisSession(access, askDeadlineMs);
+  const session = openRedisSession(access, doctorQueryTimeoutMs);
   try {
     const [info, masters] = await session.ask(['info', 'server'], ['sentinel', 'masters']);
     const configFile = parseInfo(textOf(info)).get('config_file') || null;
@@ -30,7 +30,7 @@ export async function readSentinel(
     return {
       member: name,
       configFile,
-      ...placeOf(configFile, details?.mounts),
+      ...configStorageOf(configFile, details?.mounts),
       monitors: monitors.map((monitored) => ({ ...monitored, authPassSet: hasAuthPass(text, monitored.name) })),
       ...hostnames,
     };
@@ -43,9 +43,11 @@ export async function readSentinel(
 async function readHostnames(
   session: RedisSession,
 ): Promise<Pick<SentinelFacts, 'announceHostnames' | 'resolveHostnames'>> {
-  const asked = ['announce-hostnames', 'resolve-hostnames'].map((name) => ['sentinel', 'config', 'get', name] as const);
-  const answer = await orNull(session.ask(...asked), askDeadlineMs);
-  const [announceHostnames, resolveHostnames] = asked.map(([, , , name], index) => {
+  const commands = ['announce-hostnames', 'resolve-hostnames'].map(
+    (name) => ['sentinel', 'config', 'get', name] as const,
+  );
+  const answer = await nullOnFailure(session.ask(...commands), doctorQueryTimeoutMs);
+  const [announceHostnames, resolveHostnames] = commands.map(([, , , name], index) => {
     const value = fieldsOf(fieldsOfReply(answer?.[index]))[name];
     return typeof value === 'string' ? value === 'yes' : null;
   });
@@ -62,11 +64,11 @@ async function readMonitored(session: RedisSession, master: Fields): Promise<Omi
     voters: numberOf(master['num-other-sentinels']) + 1,
     downAfterMs: numberOf(master['down-after-milliseconds']),
     failoverTimeoutMs: numberOf(master['failover-timeout']),
-    silent: [...silentOf('replica', replicas), ...silentOf('sentinel', sentinels)],
+    silent: [...downPeersOf('replica', replicas), ...downPeersOf('sentinel', sentinels)],
   };
 }
 
-function silentOf(kind: 'replica' | 'sentinel', reply: unknown): Monitored['silent'] {
+function downPeersOf(kind: 'replica' | 'sentinel', reply: unknown): Monitored['silent'] {
   return listOf(reply).flatMap((peer) => {
     const { flags, ip, port, 's-down-time': since } = fieldsOfReply(peer);
     if (!textOf(flags).split(',').includes('s_down')) return [];
@@ -82,15 +84,15 @@ function hasAuthPass(text: string | null, master: string): boolean | null {
 }
 
 /** Determines how the config file is stored, from the mount whose destination is the longest prefix of its path. */
-function placeOf(
+function configStorageOf(
   file: string | null,
   mounts: ContainerDetails['mounts'],
 ): Pick<SentinelFacts, 'configKept' | 'configMountedAlone'> {
   if (file === null || mounts === undefined) return { configKept: null, configMountedAlone: false };
-  const around = mounts
+  const mount = mounts
     .filter(({ destination }) => file === destination || file.startsWith(`${destination.replace(/\/$/, '')}/`))
     .toSorted((a, b) => b.destination.length - a.destination.length)[0];
   // An anonymous volume does not count: a recreated container gets a new one.
-  const isNamed = around?.type === 'volume' && !/^[0-9a-f]{64}$/.test(around.name ?? '');
-  return { configKept: isNamed || around?.type === 'bind', configMountedAlone: around?.destination === file };
+  const isNamed = mount?.type === 'volume' && !/^[0-9a-f]{64}$/.test(mount.name ?? '');
+  return { configKept: isNamed || mount?.type === 'bind', configMountedAlone: mount?.destination === file };
 }

@@ -3,7 +3,7 @@ import type { Access } from '../../../engine/types.ts';
 import { textOf } from '../../kit/fields.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
 
-const deadlineMs = 1_000;
+const timeoutMs = 1_000;
 
 /**
  * Sends SENTINEL FAILOVER to the first Sentinel that answers; no quorum is needed. Resolves with a message once the
@@ -18,12 +18,12 @@ export async function failOverSentinel({
   readonly masterName: string | null;
 }): Promise<string> {
   let last: unknown = new StackError('unreachable', 'no Sentinel is known');
-  for (const way of access.filter(({ member }) => member.system === 'sentinel')) {
-    const session = openRedisSession(way, deadlineMs);
+  for (const sentinel of access.filter(({ member }) => member.system === 'sentinel')) {
+    const session = openRedisSession(sentinel, timeoutMs);
     try {
-      const name = masterName ?? (await onlyMaster(session)); // also shows that it is reachable
+      const name = masterName ?? (await readSoleMasterName(session)); // also shows that it is reachable
       await session.ask(['sentinel', 'failover', name]);
-      return `${way.member.name} fails ${name} over`;
+      return `${sentinel.member.name} fails ${name} over`;
     } catch (error) {
       // Try the next Sentinel only after a connection or authentication failure, not after a rejection.
       if (!(error instanceof StackError) || error.kind === 'rejected') throw error;
@@ -36,7 +36,7 @@ export async function failOverSentinel({
 }
 
 /** Returns the name of the only master that a Sentinel monitors. @throws StackError if there are several or none */
-export async function onlyMaster(session: RedisSession): Promise<string> {
+export async function readSoleMasterName(session: RedisSession): Promise<string> {
   const [masters] = await session.ask(['sentinel', 'masters']);
   const names = (Array.isArray(masters) ? masters : []).map((fields: unknown) =>
     textOf(Array.isArray(fields) ? fields[1] : null),

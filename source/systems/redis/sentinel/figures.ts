@@ -1,4 +1,4 @@
 import type { SentinelRow } from '../../../stack/report.ts';
-import { type FigureOf, latency } from '../../kit/figures.ts';
+import { latencyMetric, type RowMetric } from '../../kit/figures.ts';
 
-export const sentinelFigures: readonly FigureOf<SentinelRow>[] = [latency('sentinel')];
+export const sentinelMetrics: readonly RowMetric<SentinelRow>[] = [latencyMetric('sentinel')];

@@ -1,120 +1,120 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Push } from '../../../base/push.ts';
+import type { PushNotification } from '../../../base/push.ts';
 import type { SentinelMaster } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
 import { openRedisClient } from '../ask/client.ts';
-import { type SentinelEvent, sentinelReader } from './events.ts';
+import { createSentinelEventReader, type SentinelEvent } from './events.ts';
 import { parseSentinel } from './probe.ts';
-import { keepListening } from './watch.ts';
+import { maintainSubscription } from './watch.ts';
 
-const deadlineMs = 1_000;
+const timeoutMs = 1_000;
 const pingEveryMs = 5_000;
 /** A Sentinel that has just restarted may not answer immediately. */
-const againMs = 1_000;
+const retryDelayMs = 1_000;
 
-type Open = { readonly key: string; readonly closing: AbortController; since: number | null };
+type Subscription = { readonly key: string; readonly closing: AbortController; since: number | null };
 
 /** Stays subscribed to every Sentinel passed to `follow` until closed. Duplicate events are emitted only once. */
-export function keepSentinels(tell: (push: Push) => void) {
+export function subscribeToSentinels(emit: (push: PushNotification) => void) {
   let access: readonly Access[] = [];
-  const open = new Map<string, Open>();
+  const open = new Map<string, Subscription>();
   /** Sentinels that were subscribed to before, so that their next subscription is a reconnection. */
-  const met = new Set<string>();
+  const previouslySubscribed = new Set<string>();
   const lostAt = new Map<string, number>();
   const redis = () => access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);
-  const reader = sentinelReader(redis);
+  const reader = createSentinelEventReader(redis);
 
-  function say(name: string, events: readonly SentinelEvent[]): void {
+  function emitEvents(name: string, events: readonly SentinelEvent[]): void {
     const at = performance.now();
     for (const event of events) {
-      tell({ kind: 'note', system: 'redis', at, source: name, text: event.text, event });
+      emit({ kind: 'note', system: 'redis', at, source: name, text: event.text, event });
     }
   }
 
   /** Reads the current state over a separate connection. Called after subscribing, so that no change is missed. */
-  async function mastersOf(way: Access): Promise<readonly SentinelMaster[]> {
-    if (way.endpoint === null) return [];
-    const client = openRedisClient(way.endpoint, way, deadlineMs);
+  async function mastersOf(sentinel: Access): Promise<readonly SentinelMaster[]> {
+    if (sentinel.endpoint === null) return [];
+    const client = openRedisClient(sentinel.endpoint, sentinel, timeoutMs);
     try {
-      const asked = client.send([
+      const replies = client.send([
         ['sentinel', 'myid'],
         ['info', 'sentinel'],
         ['sentinel', 'masters'],
       ]);
-      const [id, info, masters] = await withinDeadline(asked, deadlineMs, way.member.name);
+      const [id, info, masters] = await withMemberTimeout(replies, timeoutMs, sentinel.member.name);
       return parseSentinel(id, info, masters).masters;
     } finally {
       client.close();
     }
   }
 
-  async function listens(way: Access, entry: Open): Promise<void> {
-    const { name } = way.member;
+  async function onSubscribed(sentinel: Access, entry: Subscription): Promise<void> {
+    const { name } = sentinel.member;
     const since = performance.now();
     entry.since = since;
     let masters: readonly SentinelMaster[] | null = null;
     // If the subscription is lost again in the meantime, the next reconnection does the comparison.
-    const stands = () => entry.since === since && !entry.closing.signal.aborted;
+    const isStillSubscribed = () => entry.since === since && !entry.closing.signal.aborted;
     while (masters === null) {
-      masters = await mastersOf(way).catch(() => null);
-      if (!stands()) return;
-      if (masters === null) await sleep(againMs, undefined, { ref: false });
+      masters = await mastersOf(sentinel).catch(() => null);
+      if (!isStillSubscribed()) return;
+      if (masters === null) await sleep(retryDelayMs, undefined, { ref: false });
     }
     const from = lostAt.get(name) ?? since;
     lostAt.delete(name);
-    if (!met.has(name)) {
-      met.add(name);
+    if (!previouslySubscribed.has(name)) {
+      previouslySubscribed.add(name);
       return reader.seed(name, masters);
     }
     const covered = [...open].some(([other, { since }]) => other !== name && since !== null && since < from);
-    say(name, reader.compare(name, masters, covered));
+    emitEvents(name, reader.compare(name, masters, covered));
   }
 
-  function listenTo(way: Access): void {
-    const { endpoint, member } = way;
+  function listenTo(sentinel: Access): void {
+    const { endpoint, member } = sentinel;
     const { name } = member;
     if (endpoint === null) return;
-    const entry: Open = { key: JSON.stringify(way), closing: new AbortController(), since: null };
+    const entry: Subscription = { key: JSON.stringify(sentinel), closing: new AbortController(), since: null };
     open.set(name, entry);
-    void keepListening({
+    void maintainSubscription({
       name,
-      client: () => openRedisClient(endpoint, way, deadlineMs),
+      client: () => openRedisClient(endpoint, sentinel, timeoutMs),
       sentinels: new Map(),
       signal: entry.closing.signal,
       pingEveryMs,
       hear(channel, message) {
-        say(name, reader.read(name, channel, message));
+        emitEvents(name, reader.read(name, channel, message));
       },
       onLost() {
-        lost(name, entry);
+        markLost(name, entry);
       },
-      onListen: () => void listens(way, entry),
+      onListen: () => void onSubscribed(sentinel, entry),
     });
   }
 
-  function lost(name: string, entry: Open): void {
+  function markLost(name: string, entry: Subscription): void {
     entry.since = null;
-    if (met.has(name) && !lostAt.has(name)) lostAt.set(name, performance.now());
+    if (previouslySubscribed.has(name) && !lostAt.has(name)) lostAt.set(name, performance.now());
     reader.lost(name);
   }
 
   return {
     follow(found: readonly Access[]): void {
       access = found;
-      const ways = found.filter(({ member }) => member.system === 'sentinel');
+      const sentinelConnections = found.filter(({ member }) => member.system === 'sentinel');
       for (const [name, entry] of [...open]) {
-        const way = ways.find(({ member }) => member.name === name);
-        if (way !== undefined && JSON.stringify(way) === entry.key) continue;
+        const sentinel = sentinelConnections.find(({ member }) => member.name === name);
+        if (sentinel !== undefined && JSON.stringify(sentinel) === entry.key) continue;
         entry.closing.abort();
         open.delete(name);
-        lost(name, entry);
-        if (way !== undefined) continue;
-        met.delete(name);
+        markLost(name, entry);
+        if (sentinel !== undefined) continue;
+        previouslySubscribed.delete(name);
         lostAt.delete(name);
         reader.gone(name);
       }
-      for (const way of ways) if (!open.has(way.member.name)) listenTo(way);
+      for (const sentinel of sentinelConnections) if (!open.has(sentinel.member.name)) listenTo(sentinel);
     },
     close(): void {
       for (const { closing } of open.values()) closing.abort();

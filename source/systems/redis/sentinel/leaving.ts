@@ -1,8 +1,8 @@
 import { list } from '../../../base/format.ts';
-import type { Leaving } from '../../kit/actions/leaving.ts';
+import type { ScaleDownRules } from '../../kit/actions/leaving.ts';
 
 /** When Redis nodes or Sentinels are removed, the remaining Sentinels must be reset, or they count them as down forever. */
-export const sentinelLeaving: Leaving = {
+export const sentinelLeaving: ScaleDownRules = {
   /** Clients that find the master through Sentinel must be reconfigured when the Sentinels are removed. */
   effects(_seen, { leave, come, left }) {
     if (leave && left === 0) return ['no Sentinel is left to ask for the master: clients go to Redis itself'];
@@ -24,6 +24,6 @@ export const sentinelLeaving: Leaving = {
       reasons.every(({ system, text }) => system === 'sentinel' && !text.includes('has not heard of'))
         ? 'SENTINEL RESET NAME, one after the other'
         : null,
-    run: async (means, how) => (await import('./reset.ts')).resetSentinels(means, how),
+    run: async (means, options) => (await import('./reset.ts')).resetSentinels(means, options),
   },
 };

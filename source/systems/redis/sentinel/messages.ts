@@ -1,17 +1,17 @@
 import { memberAt } from '../../../base/members.ts';
-import type { Push } from '../../../base/push.ts';
+import type { PushNotification } from '../../../base/push.ts';
 import type { Member } from '../../../base/topology.ts';
 
 export type SentinelMessage = { readonly channel: string; readonly message: string };
-export type Meaning = Pick<Push, 'kind' | 'text' | 'leader'>;
+export type SentinelMessageMeaning = Pick<PushNotification, 'kind' | 'text' | 'leader'>;
 /** Resolves names: Redis members by address, and Sentinels by the ID that they use in votes. */
-export type Known = { readonly redis: readonly Member[]; readonly sentinels: ReadonlyMap<string, string> };
+export type SentinelNameLookup = { readonly redis: readonly Member[]; readonly sentinels: ReadonlyMap<string, string> };
 
 /**
  * Splits a message into tokens and extracts the address it refers to. Most messages are `KIND NAME IP PORT …`. For
  * `+switch-master` (`NAME OLD-IP OLD-PORT NEW-IP NEW-PORT`), `address` is the new master and `from` the old one.
  */
-export function partsOf({ channel, message }: SentinelMessage) {
+export function splitSentinelMessage({ channel, message }: SentinelMessage) {
   const words = message.split(' ');
   const addressAt = (at: number): string => {
     const [ip = '', port = ''] = words.slice(at);
@@ -24,18 +24,22 @@ export function partsOf({ channel, message }: SentinelMessage) {
  * Interprets a Sentinel's pub/sub message; returns null if it is not worth logging. Formats: redis src/sentinel.c,
  * sentinelEvent and docs/management/sentinel.md, "Pub/sub messages".
  */
-export function readMessage(said: SentinelMessage, known: Known): Meaning | null {
-  const { channel } = said;
-  const { words, address, from } = partsOf(said);
+export function interpretSentinelMessage(
+  received: SentinelMessage,
+  known: SentinelNameLookup,
+): SentinelMessageMeaning | null {
+  const { channel } = received;
+  const { words, address, from } = splitSentinelMessage(received);
   const [kind = '', first = ''] = words;
   const nameAt = (place: string) => memberAt(known.redis, place)?.name ?? place;
   const subject = nameAt(address);
-  const note = (text: string): Meaning => ({ kind: 'note', text });
+  const note = (text: string): SentinelMessageMeaning => ({ kind: 'note', text });
   /** The Sentinels may also monitor masters outside this stack; events about those are reduced to plain notes. */
-  const mine = (meaning: Meaning): Meaning => (memberAt(known.redis, address) === null ? note(meaning.text) : meaning);
+  const noteIfForeign = (meaning: SentinelMessageMeaning): SentinelMessageMeaning =>
+    memberAt(known.redis, address) === null ? note(meaning.text) : meaning;
 
   if (channel === '+switch-master') {
-    return mine({ kind: 'elected', text: `${subject} is master instead of ${nameAt(from)}`, leader: subject });
+    return noteIfForeign({ kind: 'elected', text: `${subject} is master instead of ${nameAt(from)}`, leader: subject });
   }
   if (channel === '+new-epoch' || channel === '+vote-for-leader') {
     if (channel === '+new-epoch') return null;
@@ -45,17 +49,17 @@ export function readMessage(said: SentinelMessage, known: Known): Meaning | null
   if (channel === '-tilt') return note('out of TILT');
 
   if (kind === 'master') {
-    if (channel === '+sdown') return mine({ kind: 'detected', text: `${subject} does not answer` });
+    if (channel === '+sdown') return noteIfForeign({ kind: 'detected', text: `${subject} does not answer` });
     if (channel === '+odown')
-      return mine({ kind: 'detected', text: `agreed that ${subject} is down (${quorumOf(words)})` });
-    const say = ofMaster[channel];
-    return say === undefined ? null : note(say(subject));
+      return noteIfForeign({ kind: 'detected', text: `agreed that ${subject} is down (${quorumOf(words)})` });
+    const describe = masterEventTexts[channel];
+    return describe === undefined ? null : note(describe(subject));
   }
   if (kind === 'slave') {
     if (channel === '+promoted-slave')
-      return mine({ kind: 'elected', text: `${subject} is promoted`, leader: subject });
-    const say = ofReplica[channel];
-    return say === undefined ? null : note(say(subject));
+      return noteIfForeign({ kind: 'elected', text: `${subject} is promoted`, leader: subject });
+    const describe = replicaEventTexts[channel];
+    return describe === undefined ? null : note(describe(subject));
   }
   if (kind === 'sentinel') {
     const peer = known.sentinels.get(first) ?? 'another Sentinel';
@@ -69,9 +73,9 @@ export function readMessage(said: SentinelMessage, known: Known): Meaning | null
 /** Reads the vote count from a message that ends in `#quorum 2/2`. */
 const quorumOf = (words: readonly string[]): string => `${words.at(-1) ?? ''} votes`;
 
-type Say = (subject: string) => string;
+type DescribeEvent = (subject: string) => string;
 
-export const ofMaster: Readonly<Record<string, Say>> = {
+export const masterEventTexts: Readonly<Record<string, DescribeEvent>> = {
   '-sdown': (master) => `${master} answers again`,
   '-odown': (master) => `no longer agreed that ${master} is down`,
   '+try-failover': (master) => `failover of ${master} begins`,
@@ -85,7 +89,7 @@ export const ofMaster: Readonly<Record<string, Say>> = {
   '-failover-abort-master-is-back': (master) => `failover of ${master} given up: the master is back`,
 };
 
-const ofReplica: Readonly<Record<string, Say>> = {
+const replicaEventTexts: Readonly<Record<string, DescribeEvent>> = {
   '+sdown': (replica) => `${replica} does not answer`,
   '-sdown': (replica) => `${replica} answers again`,
   '+selected-slave': (replica) => `${replica} is selected`,
@@ -96,18 +100,18 @@ const ofReplica: Readonly<Record<string, Say>> = {
   '+reboot': (replica) => `${replica} was restarted`,
 };
 
-const memoryMs = 10_000;
+const duplicateWindowMs = 10_000;
 
 /** Returns a filter that drops a message already sent by another Sentinel within 10 s. Repeats from one Sentinel pass. */
-export function onceForAll(): (sentinel: string, words: string, at: number) => boolean {
-  const told = new Map<string, { readonly at: number; readonly by: Set<string> }>();
+export function createSentinelDeduplicator(): (sentinel: string, words: string, at: number) => boolean {
+  const recent = new Map<string, { readonly at: number; readonly by: Set<string> }>();
   return (sentinel, words, at) => {
-    const before = told.get(words);
-    if (before !== undefined && at - before.at < memoryMs && !before.by.has(sentinel)) {
+    const before = recent.get(words);
+    if (before !== undefined && at - before.at < duplicateWindowMs && !before.by.has(sentinel)) {
       before.by.add(sentinel);
       return false;
     }
-    told.set(words, { at, by: new Set([sentinel]) });
+    recent.set(words, { at, by: new Set([sentinel]) });
     return true;
   };
 }

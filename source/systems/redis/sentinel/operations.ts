@@ -1,13 +1,13 @@
 import { plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
-import { goesOn, type Operations } from '../../kit/actions/operations.ts';
+import { describeToleratedLoss, type Operations } from '../../kit/actions/operations.ts';
 import { redisConsole } from '../console.ts';
 import { sentinelActions } from './actions.ts';
 import { sentinelLeaving } from './leaving.ts';
 
 export const operations: Operations = {
   actions: { below: sentinelActions },
-  spares: (names, away) => goesOn(names, 'the other Sentinels keep their majority', away),
+  spares: (names, away) => describeToleratedLoss(names, 'the other Sentinels keep their majority', away),
   breaks(left, { passing }, { report }) {
     const majority = majorityOf(report.sentinel?.quorum.size ?? 0);
     if (left >= majority) return null;

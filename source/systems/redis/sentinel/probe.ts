@@ -1,64 +1,64 @@
-import type { SentinelClaim, SentinelMaster, SentinelPeer } from '../../../base/usage.ts';
+import type { SentinelMaster, SentinelPeer, SentinelProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { keepConnection, subjectOf } from '../../kit/connection.ts';
+import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { failure } from '../../kit/failures.ts';
 import { type Fields, isFields, listOf, numberOf, textOf } from '../../kit/fields.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { type Command, explainRedis, openRedisClient, parseInfo, type RedisClient } from '../ask/client.ts';
+import { explainRedis, openRedisClient, parseInfo, type RedisClient, type RedisCommand } from '../ask/client.ts';
 
-const usableEveryMs = 5000;
+const quorumCheckIntervalMs = 5000;
 
-type Usable = SentinelMaster['usable'];
+type QuorumCheck = SentinelMaster['usable'];
 /** The replicas and other Sentinels that a Sentinel knows for one master. */
-type Surroundings = Pick<SentinelMaster, 'replicas' | 'sentinels'>;
+type MasterPeers = Pick<SentinelMaster, 'replicas' | 'sentinels'>;
 
 /**
  * Polls one Sentinel. One round trip fetches its masters and the peers of the masters known from the last poll; a
  * second one fetches the peers of any new master. CKQUORUM runs every 5 s, immediately for a new master, and on every
  * poll while it is failing.
  */
-export function openSentinelProbe(access: Access, deadlineMs: number): Probe<SentinelClaim> {
+export function openSentinelProbe(access: Access, deadlineMs: number): Probe<SentinelProbeResult> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  const usable = new Map<string, Usable>();
+  const usable = new Map<string, QuorumCheck>();
   let known: readonly string[] = [];
-  let usableAt = 0;
+  let quorumCheckedAt = 0;
 
   /** Builds the REPLICAS, SENTINELS and optional CKQUORUM commands for these masters, and a parser for the replies. */
-  const around = (names: readonly string[], withUsable: boolean) => {
-    const each = withUsable ? 3 : 2;
-    const commands = names.flatMap((name): Command[] => [
+  const peerQueries = (names: readonly string[], withQuorumCheck: boolean) => {
+    const each = withQuorumCheck ? 3 : 2;
+    const commands = names.flatMap((name): RedisCommand[] => [
       ['sentinel', 'replicas', name],
       ['sentinel', 'sentinels', name],
-      ...(withUsable ? [['sentinel', 'ckquorum', name] as const] : []),
+      ...(withQuorumCheck ? [['sentinel', 'ckquorum', name] as const] : []),
     ]);
-    const read = (replies: readonly (unknown | Error)[], into: Map<string, Surroundings>) =>
+    const read = (replies: readonly (unknown | Error)[], into: Map<string, MasterPeers>) =>
       names.forEach((name, index) => {
         const [replicas, sentinels, quorum] = replies.slice(index * each, (index + 1) * each);
         if (replicas instanceof Error || sentinels instanceof Error) return; // no longer monitored
         into.set(name, { replicas: parsePeers(replicas), sentinels: parsePeers(sentinels) });
-        if (withUsable) usable.set(name, parseUsable(quorum));
+        if (withQuorumCheck) usable.set(name, parseQuorumCheck(quorum));
       });
     return { commands, read };
   };
 
-  const ask = async (client: RedisClient): Promise<SentinelClaim> => {
+  const ask = async (client: RedisClient): Promise<SentinelProbeResult> => {
     const refused = [...usable.values()].some((answer) => answer?.ok !== true);
-    const due = refused || performance.now() - usableAt > usableEveryMs;
-    const before = around(known, due);
-    const [id, info, masters, ...rest] = await client.send([...basics, ...before.commands]);
-    const found = new Map<string, Surroundings>();
+    const due = refused || performance.now() - quorumCheckedAt > quorumCheckIntervalMs;
+    const before = peerQueries(known, due);
+    const [id, info, masters, ...rest] = await client.send([...baseCommands, ...before.commands]);
+    const found = new Map<string, MasterPeers>();
     before.read(rest, found);
-    const claim = parseSentinel(id, info, masters, subject);
-    const added = claim.masters.map((master) => master.name).filter((name) => !found.has(name));
+    const status = parseSentinel(id, info, masters, subject);
+    const added = status.masters.map((master) => master.name).filter((name) => !found.has(name));
     if (added.length > 0) {
-      const after = around(added, true);
+      const after = peerQueries(added, true);
       after.read(await client.send(after.commands), found);
     }
-    known = claim.masters.map((master) => master.name);
-    if (due) usableAt = performance.now();
+    known = status.masters.map((master) => master.name);
+    if (due) quorumCheckedAt = performance.now();
     return {
-      ...claim,
-      masters: claim.masters.map((master) => ({
+      ...status,
+      masters: status.masters.map((master) => ({
         ...master,
         ...found.get(master.name),
         usable: usable.get(master.name) ?? null,
@@ -66,7 +66,7 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
     };
   };
 
-  return keepConnection({
+  return createPersistentProbe({
     subject,
     endpoint: access.endpoint,
     deadlineMs,
@@ -76,14 +76,14 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
   });
 }
 
-const basics: readonly Command[] = [
+const baseCommands: readonly RedisCommand[] = [
   ['sentinel', 'myid'],
   ['info', 'sentinel'],
   ['sentinel', 'masters'],
 ];
 
 /** Parses MYID, INFO sentinel and SENTINEL MASTERS. Each master's replicas and Sentinels are left empty. */
-export function parseSentinel(id: unknown, info: unknown, masters: unknown, subject = 'sentinel'): SentinelClaim {
+export function parseSentinel(id: unknown, info: unknown, masters: unknown, subject = 'sentinel'): SentinelProbeResult {
   if (masters instanceof Error) throw masters;
   if (info instanceof Error) throw info;
   const tilt = parseInfo(String(info)).get('sentinel_tilt');
@@ -122,7 +122,7 @@ function parsePeer(reply: unknown): SentinelPeer {
 }
 
 /** CKQUORUM replies `OK 3 usable Sentinels. …`, or with the error `NOQUORUM 1 usable Sentinels. …`. */
-export function parseUsable(reply: unknown): Usable {
+export function parseQuorumCheck(reply: unknown): QuorumCheck {
   if (reply === undefined) return null;
   return reply instanceof Error ? { ok: false, text: reply.message } : { ok: true, text: textOf(reply) };
 }

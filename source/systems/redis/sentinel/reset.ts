@@ -1,16 +1,16 @@
 import { StackError } from '../../../base/errors.ts';
 import { list } from '../../../base/format.ts';
-import { mostNamed } from '../../../base/members.ts';
+import { mostFrequent } from '../../../base/members.ts';
 import { numberOf } from '../../kit/fields.ts';
-import type { ActionMeans } from '../../kit/types.ts';
-import { until } from '../../kit/until.ts';
-import { masterSeen, nodeAt, openNodes, replicationOf } from '../actions/nodes.ts';
+import type { ActionDependencies } from '../../kit/types.ts';
+import { pollUntil } from '../../kit/until.ts';
+import { nodeAt, openRedisNodes, readSentinelMasterAddress, replicationOf } from '../actions/nodes.ts';
 import { mastersAmong } from '../actions/settle.ts';
-import { onlyMaster } from './failover.ts';
+import { readSoleMasterName } from './failover.ts';
 import { fieldsOfReply } from './probe.ts';
 
 /** After a reset, a Sentinel queries the master at once and rediscovers its peers from their hello messages every 2 s. */
-const againDeadlineMs = 20_000;
+const rediscoveryTimeoutMs = 20_000;
 
 /**
  * Runs SENTINEL RESET on each responding Sentinel in turn, waiting until it has rediscovered the master, the replicas
@@ -18,20 +18,20 @@ const againDeadlineMs = 20_000;
  * @throws StackError if the Sentinels name no node that reports being master, or if aborted (lists those not reset)
  */
 export async function resetSentinels(
-  means: Pick<ActionMeans, 'access'>,
+  dependencies: Pick<ActionDependencies, 'access'>,
   { say, signal }: { readonly say: (text: string) => void; readonly signal: AbortSignal },
 ): Promise<readonly string[]> {
-  const nodes = openNodes(await means.access());
+  const nodes = openRedisNodes(await dependencies.access());
   try {
-    const asked = await Promise.all(
+    const responses = await Promise.all(
       nodes.sentinels.map(async (node) => {
-        const name = await onlyMaster(node.session).catch(() => null);
-        return name === null ? [] : [{ node, name, address: await masterSeen(node, name) }];
+        const name = await readSoleMasterName(node.session).catch(() => null);
+        return name === null ? [] : [{ node, name, address: await readSentinelMasterAddress(node, name) }];
       }),
     );
-    const sentinels = asked.flat();
+    const sentinels = responses.flat();
     const masters = await mastersAmong(nodes.redis);
-    const named = mostNamed(sentinels.map(({ address }) => nodeAt(masters, address)))?.value;
+    const named = mostFrequent(sentinels.map(({ address }) => nodeAt(masters, address)))?.value;
     if (named === undefined) {
       throw new StackError(
         'precondition',
@@ -39,20 +39,20 @@ export async function resetSentinels(
       );
     }
     const names = sentinels.map(({ node }) => node.member.name);
-    const following = (await replicationOf(named)).replicas.length;
+    const replicaCount = (await replicationOf(named)).replicas.length;
     for (const [index, { node, name }] of sentinels.entries()) {
       if (signal.aborted) throw new StackError('precondition', `stopped: ${list(names.slice(index))} not reset`);
       await node.session.ask(['sentinel', 'reset', name]);
-      const again = async (): Promise<true | null> => {
+      const hasRediscovered = async (): Promise<true | null> => {
         const [reply] = await node.session.ask(['sentinel', 'master', name]);
         const fields = fieldsOfReply(reply);
         const others = numberOf(fields['num-other-sentinels']);
         const replicas = numberOf(fields['num-slaves']);
-        if (others < sentinels.length - 1 || replicas < following) return null;
-        return nodeAt(nodes.redis, await masterSeen(node, name)) === named ? true : null;
+        if (others < sentinels.length - 1 || replicas < replicaCount) return null;
+        return nodeAt(nodes.redis, await readSentinelMasterAddress(node, name)) === named ? true : null;
       };
       const what = `${node.member.name} sees ${named.member.name} again`;
-      await until(again, { everyMs: 200, deadlineMs: againDeadlineMs, what });
+      await pollUntil(hasRediscovered, { everyMs: 200, deadlineMs: rediscoveryTimeoutMs, what });
       say(`${node.member.name} has forgotten who is gone, and sees ${named.member.name}`);
     }
     return names;

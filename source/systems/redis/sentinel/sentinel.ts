@@ -1,24 +1,24 @@
-import type { SentinelClaim } from '../../../base/usage.ts';
+import type { SentinelProbeResult } from '../../../base/usage.ts';
 import type { SentinelReport } from '../../../stack/report.ts';
 import type { System } from '../../system.ts';
 import { redisClusters } from '../clusters.ts';
-import { sentinelFinding } from '../find.ts';
-import { sentinelHearsay } from '../pane.ts';
+import { sentinelDiscovery } from '../find.ts';
+import { sentinelPeerReports } from '../pane.ts';
 import { sentinelChanges, sentinelMeaning } from './changes.ts';
 import type { SentinelFacts } from './examined.ts';
-import { sentinelFigures } from './figures.ts';
-import { assessSentinel, type SentinelView } from './rules.ts';
+import { sentinelMetrics } from './figures.ts';
+import { assessSentinel, type SentinelConsensus } from './rules.ts';
 
 type Sentinel = {
-  claims: { sentinel: SentinelClaim };
+  claims: { sentinel: SentinelProbeResult };
   report: SentinelReport;
-  tells: SentinelView;
+  tells: SentinelConsensus;
   examined: SentinelFacts;
 };
 
 export const sentinel: System<Sentinel> = {
   title: 'Sentinel',
-  find: sentinelFinding,
+  find: sentinelDiscovery,
   clusters: redisClusters,
   judge: (snapshot) => {
     const judged = assessSentinel(snapshot);
@@ -28,24 +28,24 @@ export const sentinel: System<Sentinel> = {
   changes: sentinelChanges,
   means: sentinelMeaning,
   status: async () => (await import('./status.ts')).status,
-  figures: sentinelFigures,
-  hearsay: sentinelHearsay,
+  figures: sentinelMetrics,
+  hearsay: sentinelPeerReports,
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },
-  keep: async (tell) => (await import('./keep.ts')).keepSentinels(tell),
+  keep: async (emit) => (await import('./keep.ts')).subscribeToSentinels(emit),
   operations: async () => (await import('./operations.ts')).operations,
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
   belated: { ms: 3_000 },
   doctor: async () => (await import('./doctor.ts')).examination,
   requests: {
     'sentinel-failover': {
-      does: (who) => `Asks a Sentinel to fail over from ${who}, with nothing done to save its writes.`,
+      does: (memberNames) => `Asks a Sentinel to fail over from ${memberNames}, with nothing done to save its writes.`,
       handsOver: true,
       leavesOldPrimary: true,
       run: async (_, { access, seen: { report } }) =>
         (await import('./failover.ts')).failOverSentinel({ access, masterName: report.redis?.masterName ?? null }),
     },
     'redis-switchover': {
-      does: (who) => `Hands the master's role of ${who} over as planned: writes wait, nothing is lost.`,
+      does: (memberNames) => `Hands the master's role of ${memberNames} over as planned: writes wait, nothing is lost.`,
       handsOver: true,
       dated: 'ours',
       undo: async (_, { access }) => [await (await import('../actions/settle.ts')).redisSwitchoverUndo(access)],

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Push } from '../../../base/push.ts';
+import type { PushNotification } from '../../../base/push.ts';
 import type { Access } from '../../../engine/types.ts';
-import { withinDeadline } from '../../kit/deadline.ts';
+import { withMemberTimeout } from '../../kit/deadline.ts';
 import { messageOf } from '../../kit/failures.ts';
-import type { Watching } from '../../patroni/ask/watch-leader-key.ts';
+import type { LeaderKeyWatch } from '../../patroni/ask/watch-leader-key.ts';
 import { openRedisClient, type RedisClient } from '../ask/client.ts';
-import { onceForAll, readMessage } from './messages.ts';
+import { createSentinelDeduplicator, interpretSentinelMessage } from './messages.ts';
 
-const openDeadlineMs = 1_000;
+const requestTimeoutMs = 1_000;
 const pingEveryMs = 1_000;
 const reopenMs = 100;
 const retryMs = 1_000;
@@ -17,31 +17,34 @@ const retryMs = 1_000;
  * is retried every second, and notes report the outage and its length. Resolves when every subscription has been
  * established or has failed once.
  */
-export async function watchSentinels(access: readonly Access[], tell: (push: Push) => void): Promise<Watching> {
+export async function watchSentinels(
+  access: readonly Access[],
+  emit: (push: PushNotification) => void,
+): Promise<LeaderKeyWatch> {
   const redis = access.filter(({ member }) => member.system === 'redis').map(({ member }) => member);
   const closing = new AbortController();
   const sentinels = new Map<string, string>();
-  const isNew = onceForAll();
+  const isNew = createSentinelDeduplicator();
   const listened = access
     .filter(({ member }) => member.system === 'sentinel')
-    .map((way) => {
-      const { endpoint } = way;
-      const { name } = way.member;
+    .map((sentinel) => {
+      const { endpoint } = sentinel;
+      const { name } = sentinel.member;
       const note = (text: string) =>
-        tell({ kind: 'note', system: 'redis', at: performance.now(), source: name, text, event: null });
+        emit({ kind: 'note', system: 'redis', at: performance.now(), source: name, text, event: null });
       const hear = (channel: string, message: string) => {
         const at = performance.now();
-        const meaning = readMessage({ channel, message }, { redis, sentinels });
+        const meaning = interpretSentinelMessage({ channel, message }, { redis, sentinels });
         if (meaning === null || !isNew(name, `${channel} ${message}`, at)) return;
-        tell({ ...meaning, system: 'redis', at, source: name, event: null });
+        emit({ ...meaning, system: 'redis', at, source: name, event: null });
       };
       if (endpoint === null) {
         note('is not listened to: no way to it is known');
         return Promise.resolve();
       }
-      return keepListening({
+      return maintainSubscription({
         name,
-        client: () => openRedisClient(endpoint, way, openDeadlineMs),
+        client: () => openRedisClient(endpoint, sentinel, requestTimeoutMs),
         hear,
         sentinels,
         signal: closing.signal,
@@ -57,7 +60,7 @@ export async function watchSentinels(access: readonly Access[], tell: (push: Pus
   return { close: () => closing.abort() };
 }
 
-export type Listening = {
+export type SentinelSubscriptionOptions = {
   readonly name: string;
   readonly client: () => RedisClient;
   readonly hear: (channel: string, message: string) => void;
@@ -67,13 +70,13 @@ export type Listening = {
   readonly onListen: (lostAt: number | null) => void;
   /** Pings detect a connection that died silently, for example after a network partition. */
   readonly pingEveryMs: number;
-  /** Maps Sentinel IDs to names. `keepListening` adds the entry for this Sentinel. */
+  /** Maps Sentinel IDs to names. `maintainSubscription` adds the entry for this Sentinel. */
   readonly sentinels: Map<string, string>;
   readonly signal: AbortSignal;
 };
 
 /** Keeps a subscription open until aborted, reconnecting as needed. Resolves after the first success or failure. */
-export function keepListening(options: Listening): Promise<void> {
+export function maintainSubscription(options: SentinelSubscriptionOptions): Promise<void> {
   const { name, client, hear, sentinels, signal, onLost, onListen } = options;
   return new Promise((settled) => {
     let lostAt: number | null = null;
@@ -85,16 +88,16 @@ export function keepListening(options: Listening): Promise<void> {
         const stop = () => connection.close();
         signal.addEventListener('abort', stop, { once: true });
         try {
-          const [id] = await withinDeadline(connection.send([['sentinel', 'myid']]), openDeadlineMs, name, signal);
+          const [id] = await withMemberTimeout(connection.send([['sentinel', 'myid']]), requestTimeoutMs, name, signal);
           if (typeof id === 'string') sentinels.set(id, name);
           const listening = connection.subscribe('*', hear, () => ended.abort());
-          await withinDeadline(listening, openDeadlineMs, name, signal);
+          await withMemberTimeout(listening, requestTimeoutMs, name, signal);
           onListen(lostAt);
           lostAt = null;
           settled();
           for (;;) {
             await sleep(options.pingEveryMs, undefined, { signal: over, ref: false });
-            await withinDeadline(connection.send([['ping']]), openDeadlineMs, name, over);
+            await withMemberTimeout(connection.send([['ping']]), requestTimeoutMs, name, over);
           }
         } catch (error) {
           if (!signal.aborted && lostAt === null) {

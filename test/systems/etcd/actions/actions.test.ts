@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
 import { etcdActions } from '../../../../source/systems/etcd/actions/actions.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
-import { cluster, fakeMeans } from '../../../actions/fake-means.ts';
+import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
-import { three } from '../../../drills/signals.ts';
-import { claiming, etcdId, having, healthySnapshot } from '../../../helpers/snapshots.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
+import { etcdId, having, healthySnapshot, withMemberStatus } from '../../../helpers/snapshots.ts';
 import { accessTo } from '../../fake-server.ts';
 
 const named = (id: string): Action => {
@@ -18,7 +18,7 @@ const named = (id: string): Action => {
 async function gateways(answer: (path: string) => object | undefined) {
   const asked: string[] = [];
   const access: Access[] = [];
-  for (const member of three('etcd')) {
+  for (const member of threeMembersOf('etcd')) {
     const { port } = await startHttp((path, body) => {
       asked.push(`${member.name} ${path} ${JSON.stringify(body)}`);
       return { body: answer(path) ?? {} };
@@ -32,14 +32,14 @@ test('defragment runs on one member at a time, the leader last, and reports the 
   const smaller = () =>
     having(
       healthySnapshot(),
-      claiming('etcd', 'etcd1', ({ dbBytes }) => ({ dbBytes: dbBytes / 2 })),
+      withMemberStatus('etcd', 'etcd1', ({ dbBytes }) => ({ dbBytes: dbBytes / 2 })),
     );
   const { access, asked } = await gateways(() => {
     fake.change(smaller());
     return undefined;
   });
-  const fake = fakeMeans(healthySnapshot(), { access });
-  const given = fake.running([cluster('etcd')]);
+  const fake = fakeActionDependencies(healthySnapshot(), { access });
+  const given = fake.running([clusterTarget('etcd')]);
   const { literal } = await named('etcd.defragment').preview(given);
   const before = given.seen.report.etcd?.members[0]?.dbBytes ?? 0;
   const result = await named('etcd.defragment').run(given);
@@ -55,15 +55,15 @@ test('free-space compacts to the current revision and defragments each member wh
   const full = having(
     healthySnapshot(),
     ...['etcd1', 'etcd2', 'etcd3'].map((name) =>
-      claiming('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
+      withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
     ),
   );
   const { access, asked } = await gateways((path) => {
     fake.change(path === '/v3/maintenance/alarm' ? healthySnapshot() : full);
     return path === '/v3/maintenance/status' ? { header: { revision: '4711' } } : {};
   });
-  const fake = fakeMeans(full, { access });
-  expect(await named('etcd.free-space').run(fake.running([cluster('etcd')]))).toMatch(/freed$/);
+  const fake = fakeActionDependencies(full, { access });
+  expect(await named('etcd.free-space').run(fake.running([clusterTarget('etcd')]))).toMatch(/freed$/);
   expect(asked.map((line) => line.split(' ').slice(0, 2).join(' '))).toEqual([
     'etcd1 /v3/maintenance/status',
     'etcd1 /v3/kv/compaction',
@@ -77,15 +77,15 @@ test('an alarm is disarmed through one member, using the full-precision member i
   const alarmed = having(
     healthySnapshot(),
     ...['etcd1', 'etcd2', 'etcd3'].map((name) =>
-      claiming('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
+      withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
     ),
   );
   const { access, asked } = await gateways(() => {
     fake.change(healthySnapshot());
     return undefined;
   });
-  const fake = fakeMeans(alarmed, { access });
-  const given = fake.running([cluster('etcd')]);
+  const fake = fakeActionDependencies(alarmed, { access });
+  const given = fake.running([clusterTarget('etcd')]);
   expect((await named('etcd.disarm').preview(given)).effects[1]).toMatch(/^NOSPACE comes back/);
   expect(await named('etcd.disarm').run(given)).toBe('no alarm is raised any more');
   const memberID = BigInt(`0x${etcdId('etcd2')}`).toString();

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
 import { disarm } from '../../../../source/systems/etcd/actions/space.ts';
-import { cluster } from '../../../actions/fake-means.ts';
-import { etcdService, lastingStack } from '../../../helpers/foreign-stack.ts';
-import { withMeans } from '../../../helpers/stack-means.ts';
+import { clusterTarget } from '../../../actions/fake-means.ts';
+import { etcdService, foreignStackForFile } from '../../../helpers/foreign-stack.ts';
+import { withActionDependencies } from '../../../helpers/stack-means.ts';
 
 const project = 'etcd-alarms';
-const stack = lastingStack(project, {
+const stack = foreignStackForFile(project, {
   'compose.yaml': `services:${etcdService}\n    ports: ["127.0.0.1::2379"]\n`,
 });
 
@@ -19,12 +19,12 @@ test('a CORRUPT alarm without a member is reported, and can be disarmed', async 
   expect(etcd).toMatchObject({ verdict: 'down', members: [{ alarms: ['CORRUPT'] }] });
   expect(verdict.reasons).toMatchObject([{ level: 'down', text: expect.stringContaining('CORRUPT') }]);
 
-  await withMeans(async (means) => {
+  await withActionDependencies(async (means) => {
     const seen = await means.until(({ report }) => report.etcd?.verdict === 'down', {
       deadlineMs: 20_000,
       what: 'down',
     });
-    const given = { targets: [cluster('etcd')], input: '', seen, means };
+    const given = { targets: [clusterTarget('etcd')], input: '', seen, means };
     await disarm.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });
   }, project);
   await stack.told(({ etcd }) => etcd?.verdict === 'ok');

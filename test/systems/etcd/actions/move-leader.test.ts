@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
 import { moveEtcdLeader } from '../../../../source/systems/etcd/actions/move-leader.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
-import { three } from '../../../drills/signals.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo } from '../../fake-server.ts';
 
 // These ids are too large for a double to represent exactly.
@@ -12,7 +12,7 @@ const ids = ['5507989300309919293', '13527276051533736772', '3905924939070749999
 async function cluster({ learner = false, refuses = false } = {}) {
   const moves: { member: string; body: unknown }[] = [];
   const access: Access[] = [];
-  for (const [index, member] of three('etcd').entries()) {
+  for (const [index, member] of threeMembersOf('etcd').entries()) {
     const { port } = await startHttp((path, body) => {
       const header = { member_id: ids[index] };
       const isLearner = learner && index === 2;

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import type { ComposeFile } from '../../../../source/engine/compose/compose-file.ts';
 import type { Access } from '../../../../source/engine/types.ts';
 import { rejoin } from '../../../../source/systems/etcd/actions/rejoin.ts';
-import type { ComposeMeans } from '../../../../source/systems/kit/types.ts';
-import { fakeMeans, service } from '../../../actions/fake-means.ts';
+import type { ComposeDependencies } from '../../../../source/systems/kit/types.ts';
+import { fakeActionDependencies, serviceTarget } from '../../../actions/fake-means.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
-import { three } from '../../../drills/signals.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
 import { containerWith } from '../../../engine/containers.ts';
 import { having, healthySnapshot, stopped } from '../../../helpers/snapshots.ts';
 import { accessTo } from '../../fake-server.ts';
@@ -20,7 +20,7 @@ async function cluster({ listed }: { readonly listed: boolean }) {
   let members = [named(1, 'etcd1'), named(2, 'etcd2'), ...(listed ? [named(3, 'etcd3')] : [])];
   const ran: string[] = [];
   const access: Access[] = [];
-  for (const member of three('etcd')) {
+  for (const member of threeMembersOf('etcd')) {
     const { port } = await startHttp((path, body) => {
       if (path.endsWith('/list')) return { body: { members } };
       ran.push(`${path} ${JSON.stringify(body)}`);
@@ -32,21 +32,25 @@ async function cluster({ listed }: { readonly listed: boolean }) {
   }
   const compose = {
     project: { file: { services: [] } as unknown as ComposeFile },
-    with: () => async (words: readonly string[]) => {
-      ran.push(words.join(' '));
-      if (words.includes('--detach')) {
+    with: () => async (args: readonly string[]) => {
+      ran.push(args.join(' '));
+      if (args.includes('--detach')) {
         members = members.map((one) => (one.name === '' ? { ...one, name: 'etcd3' } : one));
         fake.change(healthySnapshot());
       }
       return { exitCode: 0, stdout: '', stderr: '' };
     },
-  } as unknown as ComposeMeans;
+  } as unknown as ComposeDependencies;
   const container = containerWith({
     argv: ['etcd', ...flags, ...first],
     mounts: [{ type: 'volume', name: 'paws_etcd3', destination: '/data' }],
     container: { name: 'paws-etcd3-1', service: 'etcd3', image: 'quay.io/coreos/etcd' },
   });
-  const fake = fakeMeans(having(healthySnapshot(), stopped('etcd3')), { access, compose, containers: [container] });
+  const fake = fakeActionDependencies(having(healthySnapshot(), stopped('etcd3')), {
+    access,
+    compose,
+    containers: [container],
+  });
   return { fake, ran };
 }
 
@@ -61,7 +65,7 @@ test.each([
   ['after a run that was killed once it had taken it out', false, []],
 ])('%s', async (_, listed, removed) => {
   const { fake, ran } = await cluster({ listed });
-  const result = await rejoin.run(fake.running([service('etcd3')]));
+  const result = await rejoin.run(fake.running([serviceTarget('etcd3')]));
   expect(result).toBe('etcd3 is a member again');
   expect(ran).toEqual(['run --rm --no-deps --entrypoint rm etcd3 -rf /data/member', ...removed, added, joins]);
   expect(fake.calls).toEqual([
@@ -74,8 +78,8 @@ test.each([
 
 test('rejoin is unavailable for a healthy member, for the leader and without a quorum', () => {
   const why = (name: string, ...gone: string[]) => {
-    const { running } = fakeMeans(having(healthySnapshot(), ...gone.map((one) => stopped(one))));
-    return rejoin.unavailable(service(name), running([]).seen);
+    const { running } = fakeActionDependencies(having(healthySnapshot(), ...gone.map((one) => stopped(one))));
+    return rejoin.unavailable(serviceTarget(name), running([]).seen);
   };
   expect(why('etcd3')).toBe('nothing is wrong with it');
   expect(why('etcd2')).toBe('it leads: move the leader first');

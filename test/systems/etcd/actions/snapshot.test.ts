@@ -23,9 +23,9 @@ const sending = (bytes: Buffer, size: number): EtcdGateway => ({
 async function saved(bytes: Buffer, size: number): Promise<{ written: Buffer; told: number }> {
   const file = new PassThrough();
   const written = buffer(file);
-  const told = await saveSnapshot(sending(bytes, size), file, never);
+  const reportedSize = await saveSnapshot(sending(bytes, size), file, never);
   file.end();
-  return { written: await written, told };
+  return { written: await written, told: reportedSize };
 }
 
 test.each([1_000, 32, 31, 7, 99_999, 100_032])(

@@ -11,7 +11,7 @@ head -c 900000 /dev/urandom | base64 -w 0 > /tmp/value
 until etcdctl endpoint health; do :; done
 while etcdctl put key < /tmp/value; do :; done`;
 
-async function removed(): Promise<void> {
+async function removeContainers(): Promise<void> {
   const filters = { label: [`com.docker.compose.project=${project}`] };
   const all = await docker.listContainers({ all: true, filters });
   await Promise.all(all.map(({ Id }) => docker.getContainer(Id).remove({ force: true, v: true })));
@@ -19,7 +19,7 @@ async function removed(): Promise<void> {
 
 beforeAll(async () => {
   await ensureImages();
-  await removed(); // leftovers of an interrupted run
+  await removeContainers(); // leftovers of an interrupted run
   const container = await docker.createContainer({
     name: `${project}-etcd-1`,
     Image: 'paws-top/etcd:latest',
@@ -39,7 +39,7 @@ beforeAll(async () => {
   await container.start();
   await (await container.exec({ Cmd: ['bash', '-c', fill] })).start({});
 });
-afterAll(removed);
+afterAll(removeContainers);
 
 test('a full etcd accepts writes again after the free-space action that the doctor recommends', async () => {
   await withActions(async ({ until, act }) => {

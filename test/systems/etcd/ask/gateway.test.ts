@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { base64, openEtcdGateway, withPrefix } from '../../../../source/systems/etcd/ask/gateway.ts';
+import { base64, etcdPrefixRange, openEtcdGateway } from '../../../../source/systems/etcd/ask/gateway.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { accessTo } from '../../fake-server.ts';
 
@@ -13,10 +13,10 @@ function open(port: number, more: object = {}) {
 
 test('with credentials, each request carries a token, and a rejected token is renewed', async () => {
   let valid = 'one';
-  const seen: (string | undefined)[] = [];
+  const sentTokens: (string | undefined)[] = [];
   const { port, asked } = await startHttp((path, _body, _response, { headers }) => {
     if (path === '/v3/auth/authenticate') return { body: { token: valid } };
-    seen.push(headers.authorization);
+    sentTokens.push(headers.authorization);
     if (headers.authorization === valid) return { body: { fine: true } };
     return { status: 401, body: { error: 'etcdserver: invalid auth token' } };
   });
@@ -25,7 +25,7 @@ test('with credentials, each request carries a token, and a rejected token is re
   valid = 'two';
   await expect(call('/v3/kv/range', {}, 1_000)).rejects.toMatchObject({ kind: 'unauthorized' });
   expect(await call('/v3/kv/range', {}, 1_000)).toEqual({ fine: true });
-  expect(seen).toEqual(['one', 'one', 'two']);
+  expect(sentTokens).toEqual(['one', 'one', 'two']);
   expect(asked[0]).toMatchObject({ body: { name: 'root', password: 'a secret' } });
 });
 
@@ -58,9 +58,11 @@ test('a watch delivers whole messages regardless of chunk boundaries, and ends w
     setTimeout(() => response.end('ents":[1]}}\n'), 20);
     return null;
   });
-  const heard: unknown[] = [];
-  await open(port).watch({ ...withPrefix('/service/paws/'), start_revision: '7' }, (result) => heard.push(result));
-  expect(heard).toEqual([{ created: true }, { events: [1] }]);
+  const received: unknown[] = [];
+  await open(port).watch({ ...etcdPrefixRange('/service/paws/'), start_revision: '7' }, (result) =>
+    received.push(result),
+  );
+  expect(received).toEqual([{ created: true }, { events: [1] }]);
   const range = { key: base64('/service/paws/'), range_end: base64('/service/paws0') };
   expect(asked).toMatchObject([{ path: '/v3/watch', body: { create_request: { ...range, start_revision: '7' } } }]);
 });

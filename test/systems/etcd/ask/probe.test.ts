@@ -1,36 +1,36 @@
 import type { IMemberListResponse, IStatusResponse } from 'etcd3';
 import { expect, test } from 'vitest';
-import { parseRoster, parseStatus } from '../../../../source/systems/etcd/ask/answers.ts';
+import { parseEtcdMemberList, parseStatus } from '../../../../source/systems/etcd/ask/answers.ts';
 import { openEtcdProbe } from '../../../../source/systems/etcd/ask/probe.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
 
-type Answer = { readonly status: IStatusResponse; readonly members: IMemberListResponse };
-const read = (situation: string) => fixture<Answer>('etcd', situation);
+type EtcdFixture = { readonly status: IStatusResponse; readonly members: IMemberListResponse };
+const read = (situation: string) => fixture<EtcdFixture>('etcd', situation);
 const hex = (decimal: string) => BigInt(decimal).toString(16);
 
 test('a leader reports itself as leader, with ids in hex as etcdctl prints them', () => {
   const { status } = read('healthy-leader');
-  const claim = parseStatus(status);
-  expect(claim.memberId).toMatch(/^[0-9a-f]{15,16}$/);
-  expect(claim.leaderId).toBe(claim.memberId);
-  expect(claim).toMatchObject({ version: '3.5.16', learner: false, alarms: [], roster: null });
-  expect(claim.term).toBe(Number(status.raftTerm));
-  expect(claim.raftIndex).toBe(Number(status.raftIndex));
-  expect(claim.appliedIndex).toBe(Number(status.raftAppliedIndex));
-  expect(claim.dbBytes).toBeGreaterThan(10_000);
-  expect(claim.dbInUseBytes).toBeGreaterThan(10_000);
+  const parsed = parseStatus(status);
+  expect(parsed.memberId).toMatch(/^[0-9a-f]{15,16}$/);
+  expect(parsed.leaderId).toBe(parsed.memberId);
+  expect(parsed).toMatchObject({ version: '3.5.16', learner: false, alarms: [], roster: null });
+  expect(parsed.term).toBe(Number(status.raftTerm));
+  expect(parsed.raftIndex).toBe(Number(status.raftIndex));
+  expect(parsed.appliedIndex).toBe(Number(status.raftAppliedIndex));
+  expect(parsed.dbBytes).toBeGreaterThan(10_000);
+  expect(parsed.dbInUseBytes).toBeGreaterThan(10_000);
 });
 
 test('a follower names its leader', () => {
-  const claim = parseStatus(read('healthy-follower').status);
-  expect(claim.leaderId).not.toBe(claim.memberId);
-  expect(claim.leaderId).toBe(parseStatus(read('healthy-leader').status).memberId);
+  const parsed = parseStatus(read('healthy-follower').status);
+  expect(parsed.leaderId).not.toBe(parsed.memberId);
+  expect(parsed.leaderId).toBe(parseStatus(read('healthy-leader').status).memberId);
 });
 
 test('the member list holds ids, names and addresses', () => {
   const { status, members } = read('healthy-leader');
-  const roster = parseRoster(members);
+  const roster = parseEtcdMemberList(members);
   expect(roster.map((peer) => peer.name).sort()).toEqual(['etcd1', 'etcd2', 'etcd3']);
   expect(roster.map((peer) => peer.memberId)).toContain(parseStatus(status).memberId);
   expect(roster[0]?.clientUrls[0]).toMatch(/^http:\/\/172\.28\.1\.\d:2379$/);
@@ -38,16 +38,16 @@ test('the member list holds ids, names and addresses', () => {
 });
 
 test('a status without a leader, as after a quorum loss, is still valid', () => {
-  const claim = parseStatus(read('no-leader').status);
-  expect(claim.leaderId).toBeNull();
-  expect(claim.raftIndex).toBeGreaterThan(0);
+  const parsed = parseStatus(read('no-leader').status);
+  expect(parsed.leaderId).toBeNull();
+  expect(parsed.raftIndex).toBeGreaterThan(0);
 });
 
 test('an alarm comes with the member that raised it', () => {
   const { status, members } = read('nospace-alarm');
-  const claim = parseStatus(status);
-  expect(claim.alarms).toEqual([{ memberId: claim.memberId, alarm: 'NOSPACE' }]);
-  expect(parseRoster(members).some((peer) => peer.learner)).toBe(true);
+  const parsed = parseStatus(status);
+  expect(parsed.alarms).toEqual([{ memberId: parsed.memberId, alarm: 'NOSPACE' }]);
+  expect(parseEtcdMemberList(members).some((peer) => peer.learner)).toBe(true);
 });
 
 test.each([
@@ -61,10 +61,10 @@ test.each([
 
 test('a learner is identified, and also reports the alarm of another member', () => {
   const { status } = read('learner');
-  const claim = parseStatus(status);
-  expect(claim.learner).toBe(true);
-  expect(claim.alarms).toEqual([{ memberId: parseStatus(read('nospace-alarm').status).memberId, alarm: 'NOSPACE' }]);
-  expect(claim.alarms[0]?.memberId).not.toBe(claim.memberId);
+  const parsed = parseStatus(status);
+  expect(parsed.learner).toBe(true);
+  expect(parsed.alarms).toEqual([{ memberId: parseStatus(read('nospace-alarm').status).memberId, alarm: 'NOSPACE' }]);
+  expect(parsed.alarms[0]?.memberId).not.toBe(parsed.memberId);
 });
 
 test('ids above 2^53 keep all their digits', () => {
@@ -75,9 +75,9 @@ test('ids above 2^53 keep all their digits', () => {
 });
 
 test('fields that etcd before 3.4 omits are null', () => {
-  const claim = parseStatus({ ...read('healthy-leader').status, raftAppliedIndex: '0', dbSizeInUse: '0' });
-  expect(claim.appliedIndex).toBeNull();
-  expect(claim.dbInUseBytes).toBeNull();
+  const parsed = parseStatus({ ...read('healthy-leader').status, raftAppliedIndex: '0', dbSizeInUse: '0' });
+  expect(parsed.appliedIndex).toBeNull();
+  expect(parsed.dbInUseBytes).toBeNull();
 });
 
 test('a status without a member id is rejected as unreadable', () => {
@@ -86,11 +86,11 @@ test('a status without a member id is rejected as unreadable', () => {
 });
 
 test('without a JSON gateway, the probe immediately falls back to gRPC on the same port', async () => {
-  const seen: string[] = [];
+  const requestLines: string[] = [];
   const server = await startServer((socket) => {
     socket.once('data', (data) => {
       const first = data.toString('latin1').split('\r\n')[0] ?? '';
-      seen.push(first);
+      requestLines.push(first);
       if (first.startsWith('POST'))
         socket.end('HTTP/1.1 404 Not Found\r\nContent-Length: 18\r\n\r\n404 page not found');
       else socket.destroy();
@@ -99,8 +99,8 @@ test('without a JSON gateway, the probe immediately falls back to gRPC on the sa
   const probe = openEtcdProbe(accessTo(server.port, 'etcd'), 1000);
   await expect(probe.ask()).rejects.toMatchObject({ kind: 'closed' });
   await expect(probe.ask()).rejects.toMatchObject({ kind: 'closed' });
-  expect(seen[0]).toBe('POST /v3/maintenance/status HTTP/1.1');
-  expect(seen.filter((line) => line.startsWith('POST'))).toHaveLength(1);
-  expect(seen.some((line) => line.startsWith('PRI * HTTP/2'))).toBe(true);
+  expect(requestLines[0]).toBe('POST /v3/maintenance/status HTTP/1.1');
+  expect(requestLines.filter((line) => line.startsWith('POST'))).toHaveLength(1);
+  expect(requestLines.some((line) => line.startsWith('PRI * HTTP/2'))).toBe(true);
   probe.close();
 });

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { statusReader } from '../../../../source/systems/etcd/ask/watch.ts';
-import { collect } from '../../../drills/signals.ts';
+import { createStatusReader } from '../../../../source/systems/etcd/ask/watch.ts';
+import { collectSignals } from '../../../drills/signals.ts';
 
 const names = ['etcd1', 'etcd2', 'etcd3'];
 const id = (name: string) => `${name.at(-1)}abc`;
 
 /** Three members that follow etcd1 in term 4. */
 function settled() {
-  const { lines, signals, tell } = collect();
-  const read = statusReader(names, tell);
+  const { lines, signals, tell } = collectSignals();
+  const read = createStatusReader(names, tell);
   let at = 0;
   const say = (name: string, leader: string | null, term: number) =>
     read(name, { memberId: id(name), leaderId: leader === null ? null : id(leader), term }, at++);

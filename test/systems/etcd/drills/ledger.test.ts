@@ -17,9 +17,9 @@ async function startEtcd(put: (id: string) => Reply | null = () => null, gateway
     if (path.endsWith('/status')) return { body: { leader: '1' } };
     if (path.endsWith('/deleterange')) return { body: { deleted: String(kept.clear() ?? 0) } };
     if (path.endsWith('/put')) {
-      const told = put(text(body.key).split('/').at(-1) ?? '');
-      if (told === null) kept.add(text(body.key));
-      return told ?? { body: { header: { revision: '7' } } };
+      const planned = put(text(body.key).split('/').at(-1) ?? '');
+      if (planned === null) kept.add(text(body.key));
+      return planned ?? { body: { header: { revision: '7' } } };
     }
     const [start, end] = [text(body.key), text(body.range_end)];
     const keys = [...kept].sort().filter((key) => key >= start && key < end);
@@ -33,9 +33,9 @@ async function startEtcd(put: (id: string) => Reply | null = () => null, gateway
       received += chunk.toString();
     });
     request.on('end', () => {
-      const told = reply(request.url ?? '', JSON.parse(received));
-      if (told === 'resets') request.socket.destroy();
-      else if (told !== 'hangs') response.writeHead(told.status ?? 200).end(JSON.stringify(told.body));
+      const planned = reply(request.url ?? '', JSON.parse(received));
+      if (planned === 'resets') request.socket.destroy();
+      else if (planned !== 'hangs') response.writeHead(planned.status ?? 200).end(JSON.stringify(planned.body));
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -47,9 +47,9 @@ async function startEtcd(put: (id: string) => Reply | null = () => null, gateway
   return { kept, port: typeof address === 'object' && address !== null ? address.port : 0 };
 }
 
-async function ledgerOf(port: number, most: number, more: Partial<Access> = {}): Promise<Ledger> {
+async function ledgerOf(port: number, maxAttempts: number, more: Partial<Access> = {}): Promise<Ledger> {
   const access = [accessTo(port, 'etcd', more)];
-  const ledger = await openLedger('etcd', { access, run: 'r1', perSecond: 50, deadlineMs: 300, most });
+  const ledger = await openLedger('etcd', { access, run: 'r1', perSecond: 50, deadlineMs: 300, most: maxAttempts });
   onTestFinished(() => ledger.close());
   return ledger;
 }

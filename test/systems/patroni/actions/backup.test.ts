@@ -6,9 +6,9 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { Action } from '../../../../source/systems/kit/types.ts';
 import { backupAction } from '../../../../source/systems/patroni/actions/backup.ts';
 import { restoreAction } from '../../../../source/systems/patroni/actions/restore.ts';
-import { aDump } from '../../../actions/a-dump.ts';
+import { sampleDump } from '../../../actions/a-dump.ts';
 import { databaseOf, type FakeProcess, fakeExec } from '../../../actions/fake-exec.ts';
-import { cluster, fakeMeans } from '../../../actions/fake-means.ts';
+import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
 import { healthySnapshot } from '../../../helpers/snapshots.ts';
 
 let folder: string;
@@ -18,8 +18,8 @@ beforeEach(() => {
 });
 
 /** Sets up the healthy stack with patroni2 as leader. `act` simulates each process that is run in its container. */
-function world(act: (process: FakeProcess) => void) {
-  const fake = fakeMeans(healthySnapshot());
+function setUp(act: (process: FakeProcess) => void) {
+  const fake = fakeActionDependencies(healthySnapshot());
   const { access, details } = databaseOf('patroni2');
   const means = {
     ...fake.means,
@@ -28,39 +28,39 @@ function world(act: (process: FakeProcess) => void) {
     containers: async () => [details],
   };
   const running = (file: string, choice = 'go', signal = new AbortController().signal) =>
-    fake.running([cluster('patroni')], { means, input: join(folder, file), choice, signal });
+    fake.running([clusterTarget('patroni')], { means, input: join(folder, file), choice, signal });
   return { means, running, change: fake.change, run: (action: Action, file: string) => action.run(running(file)) };
 }
 const patroni3Leads = healthySnapshot({}, { patroniLeader: 'patroni3' });
 
 const dumping = (process: FakeProcess) => {
-  process.say(aDump());
+  process.say(sampleDump());
   process.exit(0);
 };
 
 test('dumps the leader to a file and passes the password only through the environment', async () => {
-  const seen: FakeProcess[] = [];
-  const { run } = world((process) => {
-    seen.push(process);
+  const processes: FakeProcess[] = [];
+  const { run } = setUp((process) => {
+    processes.push(process);
     dumping(process);
   });
   expect(await run(backupAction, 'x.sql')).toMatch(/^x\.sql: paws and postgres, .* of SQL, from patroni2$/);
-  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(aDump());
+  expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe(sampleDump());
   expect(readdirSync(folder)).toEqual(['x.sql']);
-  expect(seen[0]?.argv.join(' ')).not.toContain('hush-hush');
-  expect(seen[0]?.env).toMatchObject({ PGPASSWORD: 'hush-hush', PGUSER: 'postgres' });
+  expect(processes[0]?.argv.join(' ')).not.toContain('hush-hush');
+  expect(processes[0]?.env).toMatchObject({ PGPASSWORD: 'hush-hush', PGUSER: 'postgres' });
 });
 
 test('compresses the dump if the file name ends in .gz', async () => {
-  await world(dumping).run(backupAction, 'x.sql.gz');
-  expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).toString()).toBe(aDump());
+  await setUp(dumping).run(backupAction, 'x.sql.gz');
+  expect(gunzipSync(readFileSync(join(folder, 'x.sql.gz'))).toString()).toBe(sampleDump());
 });
 
 test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'pg_dumpall fails',
     (process) => {
-      process.say(aDump());
+      process.say(sampleDump());
       process.complain('pg_dump: error: connection to server failed: FATAL: the database system is shutting down\n');
       process.exit(1);
     },
@@ -69,7 +69,7 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'the last line is missing, although it ended well',
     (process) => {
-      process.say(aDump().slice(0, -60));
+      process.say(sampleDump().slice(0, -60));
       process.exit(0);
     },
     /^pg_dumpall on patroni2 ended before the end of the dump; nothing was kept$/,
@@ -77,21 +77,21 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
   [
     'the connection is lost',
     (process) => {
-      process.say(aDump().slice(0, 100));
+      process.say(sampleDump().slice(0, 100));
       process.lose();
     },
     /^pg_dumpall on patroni2 was lost in the middle; nothing was kept$/,
   ],
-])('writes no file and keeps the existing one when %s', async (_, act, why) => {
-  const { running } = world(act);
+])('writes no file and keeps the existing one when %s', async (_, act, message) => {
+  const { running } = setUp(act);
   writeFileSync(join(folder, 'x.sql'), 'before');
-  await expect(backupAction.run(running('x.sql', 'replace'))).rejects.toThrow(why);
+  await expect(backupAction.run(running('x.sql', 'replace'))).rejects.toThrow(message);
   expect(readdirSync(folder)).toEqual(['x.sql']);
   expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe('before');
 });
 
 test('discards the dump if the leader changed while it was taken', async () => {
-  const { run, change } = world((process) => {
+  const { run, change } = setUp((process) => {
     change(patroni3Leads);
     dumping(process);
   });
@@ -102,8 +102,8 @@ test('discards the dump if the leader changed while it was taken', async () => {
 
 test('an interrupted backup leaves no partial file', async () => {
   const stop = new AbortController();
-  const { running } = world((process) => {
-    process.say(aDump().slice(0, 100));
+  const { running } = setUp((process) => {
+    process.say(sampleDump().slice(0, 100));
     stop.abort();
   });
   await expect(backupAction.run(running('x.sql', 'go', stop.signal))).rejects.toThrow('interrupted: nothing was kept');
@@ -111,17 +111,17 @@ test('an interrupted backup leaves no partial file', async () => {
 });
 
 test('backup and restore are unavailable without Patroni', () => {
-  const target = cluster('patroni');
-  const { seen } = world(dumping).running('x.sql');
+  const target = clusterTarget('patroni');
+  const { seen } = setUp(dumping).running('x.sql');
   for (const action of [backupAction, restoreAction]) {
     expect(action.unavailable(target, seen)).toBeNull();
-    const nobody = { ...seen, report: { ...seen.report, patroni: null } };
-    expect(action.unavailable(target, nobody)).toBe('there is no Patroni');
+    const withoutPatroni = { ...seen, report: { ...seen.report, patroni: null } };
+    expect(action.unavailable(target, withoutPatroni)).toBe('there is no Patroni');
   }
 });
 
 test('replaces an existing file only if the user chooses to', async () => {
-  const { running } = world(dumping);
+  const { running } = setUp(dumping);
   writeFileSync(join(folder, 'x.sql'), 'before');
   const preview = await backupAction.preview(running('x.sql'));
   expect(preview.choices.map(({ id }) => id)).toEqual(['leave', 'replace']);
@@ -154,8 +154,8 @@ const server = (free: number) => async (process: FakeProcess) => {
 };
 
 test('the restore preview lists what is replaced, added and left unchanged', async () => {
-  writeFileSync(join(folder, 'x.sql'), aDump());
-  const preview = await restoreAction.preview(world(server(8_000_000)).running('x.sql'));
+  writeFileSync(join(folder, 'x.sql'), sampleDump());
+  const preview = await restoreAction.preview(setUp(server(8_000_000)).running('x.sql'));
   expect(preview).toMatchObject({ refused: null, choices: [{ id: 'go' }] });
   expect(preview.effects.slice(0, 3)).toEqual([
     expect.stringMatching(/^paws and postgres on patroni2: /),
@@ -166,23 +166,23 @@ test('the restore preview lists what is replaced, added and left unchanged', asy
 });
 
 test.each([
-  ['without room', aDump(), 100_000],
+  ['without room', sampleDump(), 100_000],
   [
     'with pg_cron',
-    aDump().replace('CREATE SCHEMA mine', 'CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA public'),
+    sampleDump().replace('CREATE SCHEMA mine', 'CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA public'),
     8_000_000,
   ],
 ])('%s, only an in-place restore is offered, and it is not the default choice', async (_, dump, free) => {
   writeFileSync(join(folder, 'x.sql'), dump);
-  const { running } = world(server(free));
+  const { running } = setUp(server(free));
   const { choices } = await restoreAction.preview(running('x.sql'));
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'in-place']);
   expect(await restoreAction.run(running('x.sql', 'leave'))).toBe('left as it was');
 });
 
 test('rejects a truncated or missing dump before sending anything to the server', async () => {
-  writeFileSync(join(folder, 'x.sql'), aDump().slice(0, -60));
-  const { run, running } = world(() => expect.fail('nothing is sent'));
+  writeFileSync(join(folder, 'x.sql'), sampleDump().slice(0, -60));
+  const { run, running } = setUp(() => expect.fail('nothing is sent'));
   expect((await restoreAction.preview(running('x.sql'))).refused).toContain('cut short');
   await expect(run(restoreAction, 'x.sql')).rejects.toThrow('cut short');
   await expect(run(restoreAction, 'none.sql')).rejects.toThrow("none.sql can't be read");

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { readDump } from '../../../../source/systems/patroni/actions/dump-facts.ts';
-import { dumpEditor } from '../../../../source/systems/patroni/actions/restore-edit.ts';
-import { versionProblem } from '../../../../source/systems/patroni/actions/restore-file.ts';
+import { createDumpScanner } from '../../../../source/systems/patroni/actions/dump-facts.ts';
+import { createDumpEditor } from '../../../../source/systems/patroni/actions/restore-edit.ts';
+import { restoreVersionProblem } from '../../../../source/systems/patroni/actions/restore-file.ts';
 import { prepareScript, type RestorePlan, swapScript } from '../../../../source/systems/patroni/actions/restore-sql.ts';
-import { aDump } from '../../../actions/a-dump.ts';
+import { sampleDump } from '../../../actions/a-dump.ts';
 
-function inPieces(text: string, sizes: readonly number[]): Buffer[] {
+function splitIntoChunks(text: string, sizes: readonly number[]): Buffer[] {
   const bytes = Buffer.from(text);
   const pieces: Buffer[] = [];
   for (let at = 0, turn = 0; at < bytes.length; turn++) {
@@ -20,12 +20,12 @@ function inPieces(text: string, sizes: readonly number[]): Buffer[] {
 const targets = new Map(['template1', 'paws', 'postgres'].map((name) => [name, `new_${name}`]));
 
 function edited(text: string, sizes: readonly number[] = [1e9]): string {
-  const editor = dumpEditor(targets);
-  return Buffer.concat(inPieces(text, sizes).flatMap((piece) => [...editor.push(piece)])).toString();
+  const editor = createDumpEditor(targets);
+  return Buffer.concat(splitIntoChunks(text, sizes).flatMap((piece) => [...editor.push(piece)])).toString();
 }
 const facts = (text: string, sizes: readonly number[] = [1e9]) => {
-  const dump = readDump();
-  for (const piece of inPieces(text, sizes)) dump.push(piece);
+  const dump = createDumpScanner();
+  for (const piece of splitIntoChunks(text, sizes)) dump.push(piece);
   return dump.facts();
 };
 const planFor = (text: string): RestorePlan => ({
@@ -53,12 +53,12 @@ test('summarises a dump correctly for any chunk size', () => {
     roles: ['Odd one', 'paws', 'postgres', 'replicator'],
     version: '15.18',
   };
-  for (const sizes of [[1], [7, 100], [65_536]]) expect(facts(aDump(), sizes)).toMatchObject(expected);
-  expect(facts(`\uFEFF${aDump()}`)).toMatchObject(expected);
+  for (const sizes of [[1], [7, 100], [65_536]]) expect(facts(sampleDump(), sizes)).toMatchObject(expected);
+  expect(facts(`\uFEFF${sampleDump()}`)).toMatchObject(expected);
 });
 
 test('rejects a dump that is truncated at any position', () => {
-  const text = aDump();
+  const text = sampleDump();
   const whole = text.trimEnd().length;
   for (let length = 0; length < whole; length++) expect(facts(text.slice(0, length)).problem).not.toBeNull();
   expect(facts(text.slice(0, whole)).problem).toBeNull();
@@ -66,23 +66,23 @@ test('rejects a dump that is truncated at any position', () => {
 
 test.each([
   ['other SQL', 'select 1;\n', /not a dump/],
-  ['CRLF', aDump().replaceAll('\n', '\r\n'), /line ends of Windows/],
-  ['--clean', aDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
-  ['a short \\connect', aDump().replace('\\connect paws', '\\c paws'), /psql command/],
-  ['an indented \\connect', aDump().replace('\\connect paws', ' \\connect paws'), /backslash/],
-  ['a database that is not created', aDump().replace('\\connect paws', '\\connect other'), /"other"/],
-  ['an open quote', aDump().replace('CREATE SCHEMA mine', 'CREATE SCHEMA "mine'), /cut short/],
-  ['rows without an end', aDump().replace('\\.\n', ''), /cut short/],
-])('%s is refused', (_, text, why) => {
-  expect(facts(text).problem).toMatch(why);
+  ['CRLF', sampleDump().replaceAll('\n', '\r\n'), /line ends of Windows/],
+  ['--clean', sampleDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
+  ['a short \\connect', sampleDump().replace('\\connect paws', '\\c paws'), /psql command/],
+  ['an indented \\connect', sampleDump().replace('\\connect paws', ' \\connect paws'), /backslash/],
+  ['a database that is not created', sampleDump().replace('\\connect paws', '\\connect other'), /"other"/],
+  ['an open quote', sampleDump().replace('CREATE SCHEMA mine', 'CREATE SCHEMA "mine'), /cut short/],
+  ['rows without an end', sampleDump().replace('\\.\n', ''), /cut short/],
+])('%s is refused', (_, text, message) => {
+  expect(facts(text).problem).toMatch(message);
 });
 
 test('rejects a UTF-16 dump and a dump from a newer server', () => {
-  const utf16 = readDump();
-  utf16.push(Buffer.from(`\uFEFF${aDump()}`, 'utf16le'));
+  const utf16 = createDumpScanner();
+  utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
   expect(utf16.facts().problem).toMatch(/UTF-16/);
-  expect(versionProblem('x.sql', facts(aDump()), 150_001)).toBeNull();
-  expect(versionProblem('x.sql', facts(aDump()), 140_005)).toMatch(/15\.18, newer/);
+  expect(restoreVersionProblem('x.sql', facts(sampleDump()), 150_001)).toBeNull();
+  expect(restoreVersionProblem('x.sql', facts(sampleDump()), 140_005)).toMatch(/15\.18, newer/);
 });
 
 test('creates new roles first, and alters existing ones in the swap without changing their passwords', () => {
@@ -91,27 +91,27 @@ test('creates new roles first, and alters existing ones in the swap without chan
       .toString()
       .replace(/BEGIN;.*ROLLBACK;/s, '')
       .match(/^.*(ROLE|GRANT paws|TABLESPACE).*$/gm);
-  expect(linesOf(prepareScript(planFor(aDump())))).toEqual([
+  expect(linesOf(prepareScript(planFor(sampleDump())))).toEqual([
     'CREATE ROLE "Odd one" IN ROLE paws_top_restore_0123abcd;',
     `ALTER ROLE "Odd one" WITH NOSUPERUSER LOGIN PASSWORD 'SCRAM-SHA-256$4096:of-Odd one';`,
     `CREATE TABLESPACE fast OWNER postgres LOCATION '/fast';`,
     'GRANT paws TO "Odd one" GRANTED BY postgres;',
   ]);
-  expect(linesOf(swapScript(planFor(aDump())))).toEqual([
+  expect(linesOf(swapScript(planFor(sampleDump())))).toEqual([
     'DROP ROLE paws_top_restore_0123abcd;',
     'ALTER ROLE paws WITH NOSUPERUSER LOGIN;',
   ]);
 });
 
 test('the edited dump names no live database and no role, and keeps its line numbers', () => {
-  const text = edited(aDump());
+  const text = edited(sampleDump());
   expect(text.match(/^(\\connect|.*(DATABASE|ROLE)).*$/gm)).toEqual([
     `\\connect -reuse-previous=on "dbname='new_template1'"`,
     'ALTER DATABASE "new_paws" OWNER TO paws;',
     `\\connect -reuse-previous=on "dbname='new_paws'"`,
     `\\connect -reuse-previous=on "dbname='new_postgres'"`,
   ]);
-  expect(text.split('\n')).toHaveLength(aDump().split('\n').length);
+  expect(text.split('\n')).toHaveLength(sampleDump().split('\n').length);
 });
 
 test('passes quoted text through unchanged, even if it looks like a statement', () => {
@@ -128,7 +128,7 @@ test('passes quoted text through unchanged, even if it looks like a statement', 
   fc.assert(
     fc.property(fc.array(line), quote, fc.integer({ min: 1, max: 50 }), (lines, mark, size) => {
       const statement = `COMMENT ON SCHEMA a$b$ IS ${mark}\n${lines.join('\n')}\n${mark}; -- it's`;
-      const dump = aDump().replace('CREATE SCHEMA mine;', () => statement);
+      const dump = sampleDump().replace('CREATE SCHEMA mine;', () => statement);
       expect(facts(dump, [size]).problem).toBeNull();
       expect(edited(dump, [size])).toContain(statement);
     }),
@@ -138,7 +138,7 @@ test('passes quoted text through unchanged, even if it looks like a statement', 
 
 test('a backup taken during a restore does not bring back the temporary objects of that restore', () => {
   const run = 'paws_top_restore_ffffffff';
-  const dump = aDump()
+  const dump = sampleDump()
     .replace('GRANT paws', `CREATE ROLE ${run};\nGRANT ${run} TO paws;\nGRANT paws`)
     .replace(
       '\\connect postgres',
@@ -158,29 +158,33 @@ test('passes COPY rows through unchanged for any content and chunk size', () => 
   fc.assert(
     fc.property(fc.array(row), fc.array(fc.integer({ min: 1, max: 50 }), { minLength: 1 }), (rows, sizes) => {
       const given = rows.map((text) => `${text}\n`).join('');
-      const text = edited(aDump(given), sizes);
+      const text = edited(sampleDump(given), sizes);
       expect(text).toContain(`COPY public.wares (id, name) FROM stdin;\n${given}\\.\n`);
-      expect(text).toBe(edited(aDump(given)));
-      expect(facts(aDump(given), sizes).databases.map(({ name }) => name)).toEqual(['template1', 'paws', 'postgres']);
+      expect(text).toBe(edited(sampleDump(given)));
+      expect(facts(sampleDump(given), sizes).databases.map(({ name }) => name)).toEqual([
+        'template1',
+        'paws',
+        'postgres',
+      ]);
     }),
     { seed: 31 },
   );
 });
 
 test('omits the legacy paws_top schema and nothing else', () => {
-  const thing = (name: string, type: string, schema: string, data = '') =>
+  const objectHeader = (name: string, type: string, schema: string, data = '') =>
     `--\n-- ${data}Name: ${name}; Type: ${type}; Schema: ${schema}; Owner: postgres\n--\n\n`;
   const database = (text: string) =>
     `--\n-- Databases\n--\n\n--\n-- Database "postgres" dump\n--\n\n\\connect postgres\n\n${text}`;
   const own = [
-    `${thing('paws_top', 'SCHEMA', '-')}CREATE SCHEMA paws_top;\n\nSET default_tablespace = fast;\n\n`,
-    `${thing('heartbeat', 'TABLE', 'paws_top')}CREATE TABLE paws_top.heartbeat (\n    id text NOT NULL\n);\n\n`,
-    `${thing('heartbeat', 'TABLE DATA', 'paws_top', 'Data for ')}COPY paws_top.heartbeat (id) FROM stdin;\nme\n\\.\n\n`,
+    `${objectHeader('paws_top', 'SCHEMA', '-')}CREATE SCHEMA paws_top;\n\nSET default_tablespace = fast;\n\n`,
+    `${objectHeader('heartbeat', 'TABLE', 'paws_top')}CREATE TABLE paws_top.heartbeat (\n    id text NOT NULL\n);\n\n`,
+    `${objectHeader('heartbeat', 'TABLE DATA', 'paws_top', 'Data for ')}COPY paws_top.heartbeat (id) FROM stdin;\nme\n\\.\n\n`,
   ];
   const theirs = [
-    `${thing('users', 'TABLE', 'public')}CREATE TABLE public.users (\n    id text\n);\n\n`,
-    `${thing('users', 'TABLE DATA', 'public', 'Data for ')}COPY public.users (id) FROM stdin;\npaws_top\n\\.\n\n`,
-    `${thing('f()', 'FUNCTION', 'public')}CREATE FUNCTION public.f() AS $$\n-- Name: x; Type: TABLE; Schema: paws_top; Owner: me\n$$;\n\n`,
+    `${objectHeader('users', 'TABLE', 'public')}CREATE TABLE public.users (\n    id text\n);\n\n`,
+    `${objectHeader('users', 'TABLE DATA', 'public', 'Data for ')}COPY public.users (id) FROM stdin;\npaws_top\n\\.\n\n`,
+    `${objectHeader('f()', 'FUNCTION', 'public')}CREATE FUNCTION public.f() AS $$\n-- Name: x; Type: TABLE; Schema: paws_top; Owner: me\n$$;\n\n`,
   ];
   const out = edited(database([own[0], theirs[0], own[1], theirs[2], own[2], theirs[1]].join('')), [7, 100]);
   expect(out).not.toMatch(/heartbeat|SCHEMA paws_top/);

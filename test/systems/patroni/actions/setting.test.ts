@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { unfit } from '../../../../source/systems/patroni/actions/parameter.ts';
+import { validateParameterValue } from '../../../../source/systems/patroni/actions/parameter.ts';
 import {
-  diffOf,
-  keptOf,
-  parameterOf,
+  parameterNameOf,
   parseSetting,
-  patchOf,
+  redactSettingValue,
+  settingDiffOf,
   timingWarnings,
+  toConfigPatch,
 } from '../../../../source/systems/patroni/actions/setting.ts';
 
 const config = {
@@ -31,7 +31,7 @@ test.each([
   ['ttl = 30', { ttl: 30 }],
   ['maximum_lag_on_failover =', { maximum_lag_on_failover: null }],
 ])('%s', (text, patch) => {
-  expect(patchOf(parseSetting(text))).toEqual(patch);
+  expect(toConfigPatch(parseSetting(text))).toEqual(patch);
 });
 
 test.each([['max_connections'], ['= 60'], ['pause = true'], ['cluster_name = other'], ['drop table x; = 1']])(
@@ -42,24 +42,26 @@ test.each([['max_connections'], ['= 60'], ['pause = true'], ['cluster_name = oth
 );
 
 test('the diff shows the changed lines under their parent keys', () => {
-  expect(diffOf(config, parseSetting('max_connections = 60'))).toEqual([
+  expect(settingDiffOf(config, parseSetting('max_connections = 60'))).toEqual([
     { sign: ' ', text: 'postgresql:' },
     { sign: ' ', text: '  parameters:' },
     { sign: '-', text: '    max_connections: 50' },
     { sign: '+', text: '    max_connections: 60' },
   ]);
-  expect(diffOf(config, parseSetting('random_page_cost = 1.1')).at(-1)).toEqual({
+  expect(settingDiffOf(config, parseSetting('random_page_cost = 1.1')).at(-1)).toEqual({
     sign: '+',
     text: '    random_page_cost: 1.1',
   });
-  expect(diffOf(config, parseSetting('work_mem =')).slice(2)).toEqual([{ sign: '-', text: '    work_mem: 2MB' }]);
-  expect(diffOf(config, parseSetting('max_connections = 50'))).toEqual([]);
-  expect(diffOf(config, parseSetting('seq_page_cost ='))).toEqual([]);
+  expect(settingDiffOf(config, parseSetting('work_mem =')).slice(2)).toEqual([
+    { sign: '-', text: '    work_mem: 2MB' },
+  ]);
+  expect(settingDiffOf(config, parseSetting('max_connections = 50'))).toEqual([]);
+  expect(settingDiffOf(config, parseSetting('seq_page_cost ='))).toEqual([]);
 });
 
 test('redacts free text but not numbers, sizes or on/off values', () => {
-  for (const value of [60, 1.5, true, null, '4MB', '30 s', '-1', 'off']) expect(keptOf(value)).toBe(value);
-  for (const value of ['hunter2', '7hunter', 'KEY=x cp %p', '']) expect(keptOf(value)).toBe('…');
+  for (const value of [60, 1.5, true, null, '4MB', '30 s', '-1', 'off']) expect(redactSettingValue(value)).toBe(value);
+  for (const value of ['hunter2', '7hunter', 'KEY=x cp %p', '']) expect(redactSettingValue(value)).toBe('…');
 });
 
 test('warns about timings that the leader lease does not outlast', () => {
@@ -73,8 +75,8 @@ test('warns about timings that the leader lease does not outlast', () => {
 });
 
 test('distinguishes PostgreSQL parameters from Patroni settings', () => {
-  expect(parameterOf(parseSetting('work_mem = 1MB'))).toBe('work_mem');
-  expect(parameterOf(parseSetting('ttl = 20'))).toBeNull();
+  expect(parameterNameOf(parseSetting('work_mem = 1MB'))).toBe('work_mem');
+  expect(parameterNameOf(parseSetting('ttl = 20'))).toBeNull();
 });
 
 const parameter = { name: 'x', shown: '', context: 'sighup', type: 'integer', allowed: [], min: 1, max: 100 };
@@ -94,6 +96,6 @@ test.each([
   ],
   [{ type: 'integer', name: 'max_connections' }, 25, null],
   [{ context: 'internal' }, 1, "x is told by PostgreSQL and can't be set"],
-])('validates a parameter %j against the value %j', (parts, value, why) => {
-  expect(unfit({ ...parameter, ...parts }, value)).toBe(why);
+])('validates a parameter %j against the value %j', (parts, value, expected) => {
+  expect(validateParameterValue({ ...parameter, ...parts }, value)).toBe(expected);
 });

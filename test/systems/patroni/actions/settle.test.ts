@@ -1,19 +1,19 @@
 import { expect, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
-import { patroniSettleFor, settlePatroni } from '../../../../source/systems/patroni/actions/settle.ts';
+import { createPatroniConfigUndo, undoPatroniConfigChange } from '../../../../source/systems/patroni/actions/settle.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
-import { three } from '../../../drills/signals.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
 /** Fakes three Patroni members that share one configuration. The first member's REST API is unreachable. */
 async function cluster(config: Record<string, unknown>) {
   const asked: unknown[] = [];
-  let told = config;
-  const [first, ...others] = three('patroni');
+  let reportedConfig = config;
+  const [first, ...others] = threeMembersOf('patroni');
   const access: Access[] = first === undefined ? [] : [{ ...accessTo(await closedPort(), 'patroni'), member: first }];
   for (const member of others) {
     const { port } = await startHttp((path, body, _response, { method }) => {
-      if (method === 'GET' && path === '/config') return { body: told };
+      if (method === 'GET' && path === '/config') return { body: reportedConfig };
       asked.push({ method, path, body });
       for (const [key, value] of Object.entries(body as object)) {
         if (value === null) delete config[key];
@@ -24,42 +24,42 @@ async function cluster(config: Record<string, unknown>) {
     access.push({ ...accessTo(port, 'patroni'), member });
   }
   const stale = (before: Record<string, unknown>): void => {
-    told = before;
+    reportedConfig = before;
   };
   return { access, asked, config, stale };
 }
 
 test('removes a setting that was previously unset, and is idempotent', async () => {
   const { access, asked, config } = await cluster({ ttl: 20 });
-  const settle = await patroniSettleFor(access);
+  const undo = await createPatroniConfigUndo(access);
   config.synchronous_node_count = 2;
-  expect(await settlePatroni(settle, access)).toBe('synchronous_node_count is unset again');
-  expect(await settlePatroni(settle, access)).toBeNull();
+  expect(await undoPatroniConfigChange(undo, access)).toBe('synchronous_node_count is unset again');
+  expect(await undoPatroniConfigChange(undo, access)).toBeNull();
   expect(config).toEqual({ ttl: 20 });
   expect(asked[0]).toEqual({ method: 'PATCH', path: '/config', body: { synchronous_node_count: null } });
 });
 
 test('restores the previous value of a setting', async () => {
   const { access, config } = await cluster({ synchronous_node_count: 1 });
-  const settle = await patroniSettleFor(access);
+  const undo = await createPatroniConfigUndo(access);
   config.synchronous_node_count = 4;
-  expect(await settlePatroni(settle, access)).toBe('synchronous_node_count is 1 again');
+  expect(await undoPatroniConfigChange(undo, access)).toBe('synchronous_node_count is 1 again');
   expect(config).toEqual({ synchronous_node_count: 1 });
 });
 
 test('undoes the change even if a member still reports the old configuration', async () => {
   const { access, config, stale } = await cluster({ ttl: 20 });
-  const settle = await patroniSettleFor(access);
+  const undo = await createPatroniConfigUndo(access);
   config.synchronous_node_count = 2;
   stale({ ttl: 20 });
-  await settlePatroni(settle, access);
+  await undoPatroniConfigChange(undo, access);
   expect(config).toEqual({ ttl: 20 });
 });
 
 test('throws if no member answers', async () => {
   const { access } = await cluster({});
   await expect(
-    settlePatroni(
+    undoPatroniConfigChange(
       { op: 'patroni-settle', name: 'synchronous_node_count', patch: { synchronous_node_count: null } },
       access.slice(0, 1),
     ),

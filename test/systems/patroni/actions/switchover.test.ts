@@ -2,23 +2,23 @@ import { expect, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
 import {
   failOverPatroni,
-  insistOnSwitchover,
   switchOverPatroni,
+  switchOverWithRetry,
 } from '../../../../source/systems/patroni/actions/switchover.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
-import { three } from '../../../drills/signals.ts';
-import { within } from '../../../helpers/within.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
+import { expectWithinMs } from '../../../helpers/within.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
-type Answer = { readonly status: number; readonly text: string };
+type PatroniReply = { readonly status: number; readonly text: string };
 
 const one = (): string => 'pg-one';
 
 /** Fakes three Patroni members with the first as leader. Every POST gets `answer` as its response. */
-async function cluster(answer: Answer, { sync = true, leader = one, asked = [] as unknown[] } = {}) {
+async function cluster(answer: PatroniReply, { sync = true, leader = one, asked = [] as unknown[] } = {}) {
   const access: Access[] = [];
   const names = ['pg-one', 'pg-two', 'pg-three'];
-  for (const [index, member] of three('patroni').entries()) {
+  for (const [index, member] of threeMembersOf('patroni').entries()) {
     const { port } = await startHttp((path, body, _response, { headers, method }) => {
       const role = leader() === names[index] ? 'primary' : 'replica';
       if (path === '/patroni') {
@@ -36,11 +36,11 @@ async function cluster(answer: Answer, { sync = true, leader = one, asked = [] a
   return { access, asked };
 }
 
-const fine = { status: 200, text: 'Successfully switched over to "pg-three"' };
+const success = { status: 200, text: 'Successfully switched over to "pg-three"' };
 
 test("asks the leader to switch over to the sync standby, using Patroni's member names", async () => {
-  const { access, asked } = await cluster(fine);
-  expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: null })).toBe(fine.text);
+  const { access, asked } = await cluster(success);
+  expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: null })).toBe(success.text);
   expect(asked).toEqual([
     {
       member: 'patroni1',
@@ -52,7 +52,7 @@ test("asks the leader to switch over to the sync standby, using Patroni's member
 });
 
 test('lets Patroni choose the candidate if there is no sync standby', async () => {
-  const { access, asked } = await cluster(fine, { sync: false });
+  const { access, asked } = await cluster(success, { sync: false });
   await switchOverPatroni({ access, leader: 'patroni1', candidate: null });
   expect(asked).toMatchObject([{ body: { leader: 'pg-one' } }]);
   expect(asked).not.toMatchObject([{ body: { candidate: expect.anything() } }]);
@@ -70,8 +70,8 @@ test("a refusal includes Patroni's message but not the password", async () => {
 
 test('keeps polling after "status unknown" and succeeds when a new leader appears', async () => {
   const unknown = { status: 503, text: 'Switchover status unknown' };
-  let looks = 0;
-  const leader = () => (asked.length > 0 && ++looks > 4 ? 'pg-two' : 'pg-one');
+  let polls = 0;
+  const leader = () => (asked.length > 0 && ++polls > 4 ? 'pg-two' : 'pg-one');
   const asked: unknown[] = [];
   const { access } = await cluster(unknown, { leader, asked });
   expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: 'patroni2' })).toBe(unknown.text);
@@ -82,24 +82,24 @@ test('does not keep polling after a failed switchover', async () => {
   const { access } = await cluster({ status: 503, text: 'Switchover failed' });
   const startedAt = performance.now();
   await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toThrow(/Switchover failed/);
-  within(performance.now() - startedAt, 2_000);
+  expectWithinMs(performance.now() - startedAt, 2_000);
 });
 
 test('retries a switchover that Patroni abandoned, but not one that it refused', async () => {
-  const said: string[] = [];
+  const messages: string[] = [];
   const failed = await cluster({ status: 503, text: 'Switchover failed' });
-  const ask = { leader: 'patroni1', candidate: 'patroni2' };
-  const tried = insistOnSwitchover({ ...ask, access: failed.access }, (text) => said.push(text));
+  const request = { leader: 'patroni1', candidate: 'patroni2' };
+  const tried = switchOverWithRetry({ ...request, access: failed.access }, (text) => messages.push(text));
   await expect(tried).rejects.toThrow(/Switchover failed/);
   expect(failed.asked).toHaveLength(2);
-  expect(said).toHaveLength(1);
+  expect(messages).toHaveLength(1);
   const refused = await cluster({ status: 412, text: 'no' });
-  await expect(insistOnSwitchover({ ...ask, access: refused.access }, () => {})).rejects.toThrow(/412/);
+  await expect(switchOverWithRetry({ ...request, access: refused.access }, () => {})).rejects.toThrow(/412/);
   expect(refused.asked).toHaveLength(1);
 });
 
 test('a failover request names only the candidate and goes to any responsive member', async () => {
-  const { access, asked } = await cluster(fine);
+  const { access, asked } = await cluster(success);
   const [first, ...others] = access;
   if (first === undefined) throw new Error('no members');
   const dead = { ...first, endpoint: { via: 'published', host: '127.0.0.1', port: await closedPort() } } as const;
@@ -109,7 +109,7 @@ test('a failover request names only the candidate and goes to any responsive mem
 
 test('fails as unreachable if no member answers', async () => {
   const endpoint = { via: 'published', host: '127.0.0.1', port: await closedPort() } as const;
-  const access = three('patroni').map((member) => ({ ...accessTo(1, 'patroni'), member, endpoint }));
+  const access = threeMembersOf('patroni').map((member) => ({ ...accessTo(1, 'patroni'), member, endpoint }));
   await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toMatchObject({
     kind: 'unreachable',
   });

@@ -1,14 +1,14 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { Push } from '../../../../source/base/push.ts';
+import type { PushNotification } from '../../../../source/base/push.ts';
 import type { Access } from '../../../../source/engine/types.ts';
-import { keepPatroniKeys } from '../../../../source/systems/patroni/ask/keep-patroni-keys.ts';
-import { startEtcd, startHttp, storeOf } from '../../../drills/fake-etcd.ts';
-import { collect, three } from '../../../drills/signals.ts';
+import { maintainPatroniKeyWatches } from '../../../../source/systems/patroni/ask/keep-patroni-keys.ts';
+import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
+import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
 const patroni = async (): Promise<readonly Access[]> => {
   const { port } = await startHttp(() => ({ body: { patroni: { scope: 'paws' } } }));
-  return three('patroni').map((member) => ({ ...accessTo(port, 'patroni'), member }));
+  return threeMembersOf('patroni').map((member) => ({ ...accessTo(port, 'patroni'), member }));
 };
 const etcd = (port: number, n: number): Access => {
   const access = accessTo(port, 'etcd');
@@ -22,28 +22,28 @@ async function twoMembers() {
 }
 
 /** Watches Patroni's keys on these etcd members and collects the emitted events. */
-async function keeping(...access: readonly Access[]) {
-  const heard = collect();
-  const pushes: Push[] = [];
+async function startWatching(...access: readonly Access[]) {
+  const collector = collectSignals();
+  const pushes: PushNotification[] = [];
   let troubles = 0;
   const members = await patroni();
-  const tell = (push: Push) => {
+  const emit = (push: PushNotification) => {
     pushes.push(push);
-    heard.tell(push);
+    collector.tell(push);
   };
-  const keeper = keepPatroniKeys(tell, () => {
+  const keeper = maintainPatroniKeyWatches(emit, () => {
     troubles += 1;
   });
   onTestFinished(keeper.close);
   const follow = (...found: readonly Access[]) => keeper.follow([...members, ...found]);
   follow(...access);
-  return { ...heard, pushes, follow, troubles: () => troubles };
+  return { ...collector, pushes, follow, troubles: () => troubles };
 }
 const again = /watched again/;
 
 test('watches all keys except those that change with every write', async () => {
   const one = await startEtcd();
-  await keeping(etcd(one.port, 1));
+  await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   const asked = one.asked.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
   expect(asked).toEqual([
@@ -54,7 +54,7 @@ test('watches all keys except those that change with every write', async () => {
 
 test('turns key changes into events, attributed to the etcd member that reported them first', async () => {
   const one = await startEtcd();
-  const { pushes, next } = await keeping(etcd(one.port, 1));
+  const { pushes, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.say('failover', '{"leader":"patroni1","member":"patroni3"}', 101);
   one.say('leader', null, 102);
@@ -86,7 +86,7 @@ test('turns key changes into events, attributed to the etcd member that reported
 
 test('reports once that nothing was missed when one of two watches breaks and recovers', async () => {
   const [one, two] = await twoMembers();
-  const { lines, next, troubles } = await keeping(etcd(one.port, 1), etcd(two.port, 2));
+  const { lines, next, troubles } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
   one.drop();
   two.say('leader', null, 101);
@@ -103,7 +103,7 @@ test('reports once that nothing was missed when one of two watches breaks and re
 
 test('after all watches were down, reports one recovery and marks the missed changes as late', async () => {
   const [one, two] = await twoMembers();
-  const { pushes, lines, next } = await keeping(etcd(one.port, 1), etcd(two.port, 2));
+  const { pushes, lines, next } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
   const before = performance.now();
   one.drop();
@@ -122,7 +122,7 @@ test('after all watches were down, reports one recovery and marks the missed cha
 
 test('marks a change from an unwatched period as late, whichever member delivers it', async () => {
   const [one, two] = await twoMembers();
-  const { pushes, next, follow } = await keeping(etcd(one.port, 1));
+  const { pushes, next, follow } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.onWatch({ revision: 102 });
   two.onWatch({ events: [['leader', 'patroni2', 102]] });
@@ -136,7 +136,7 @@ test('marks a change from an unwatched period as late, whichever member delivers
 
 test('reports compacted revisions and reads the current values instead', async () => {
   const one = await startEtcd();
-  const { lines, next } = await keeping(etcd(one.port, 1));
+  const { lines, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.onWatch({ revision: 300, compacted: 201 });
   one.stands({ leader: 'patroni3', revision: 150 });
@@ -152,7 +152,7 @@ test('reports compacted revisions and reads the current values instead', async (
 
 test("resumes from the last revision when a member's address changes", async () => {
   const [one, two] = await twoMembers();
-  const { lines, next, follow } = await keeping(etcd(one.port, 1));
+  const { lines, next, follow } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.say('leader', null, 105);
   await next(/gone/);
@@ -169,7 +169,7 @@ test("resumes from the last revision when a member's address changes", async () 
 
 test('starts watching an initially unreachable etcd once it is reachable', async () => {
   const one = await startEtcd();
-  const { next, follow } = await keeping(etcd(await closedPort(), 1));
+  const { next, follow } = await startWatching(etcd(await closedPort(), 1));
   follow(etcd(one.port, 1));
   await expect.poll(one.streams, { timeout: 8_000 }).toBe(2);
   one.say('leader', 'patroni2', 101);
@@ -178,11 +178,11 @@ test('starts watching an initially unreachable etcd once it is reachable', async
 
 test('watches a recreated etcd cluster with the same members from its own revision', async () => {
   const one = await startEtcd();
-  const { lines, next } = await keeping(etcd(one.port, 1));
+  const { lines, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.say('leader', 'patroni2', 5_000);
   await next(/patroni2 holds/);
-  Object.assign(one.store, storeOf('/service/paws/', { revision: 40 }));
+  Object.assign(one.store, createEtcdStore('/service/paws/', { revision: 40 }));
   one.drop();
   await next(/another etcd holds the keys now/);
   await expect.poll(() => one.watches.slice(-2)).toEqual(['41', '41']);
@@ -194,9 +194,9 @@ test('watches a recreated etcd cluster with the same members from its own revisi
 test('stops watching an unrelated etcd cluster that does not hold the keys', async () => {
   const [one, other] = [
     await startEtcd(),
-    await startEtcd({ at: '/x/', store: storeOf('/x/', { revision: 7, cluster: '2' }) }),
+    await startEtcd({ at: '/x/', store: createEtcdStore('/x/', { revision: 7, cluster: '2' }) }),
   ];
-  const { lines, next } = await keeping(etcd(other.port, 1), etcd(one.port, 2));
+  const { lines, next } = await startWatching(etcd(other.port, 1), etcd(one.port, 2));
   await expect.poll(() => [one.streams(), other.watches.length > 0 && other.streams()]).toEqual([2, 0]);
   one.say('leader', 'patroni2', 101);
   await next(/patroni2 holds/);

@@ -35,10 +35,10 @@ test('reconnects without the client certificate if Postgres rejects it', async (
   const port = await startSecured(certificatesFor());
   const front = await startServer((socket) =>
     socket.once('data', () => {
-      const behind = connect(port, '127.0.0.1');
-      behind.on('error', () => socket.destroy());
+      const upstream = connect(port, '127.0.0.1');
+      upstream.on('error', () => socket.destroy());
       socket.write('S');
-      socket.pipe(behind).pipe(socket);
+      socket.pipe(upstream).pipe(socket);
     }),
   );
   const { 'node.pem': cert = '', 'node.key': key = '' } = certificatesFor();

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { openPostgresProbe } from '../../../../source/systems/patroni/ask/postgres.ts';
 import {
-  notCounted,
+  initialRateState,
   type PostgresRow,
   parsePostgres,
-  transactionRate,
+  updateTransactionRate,
 } from '../../../../source/systems/patroni/ask/postgres-query.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
@@ -54,62 +54,62 @@ const counters = (transactions: number, sessionMs: number | null = null, connect
 });
 
 test('the first sample gives no rate', () => {
-  expect(transactionRate(notCounted, counters(5000), 0).perSecond).toBeNull();
+  expect(updateTransactionRate(initialRateState, counters(5000), 0).perSecond).toBeNull();
 });
 
 test('an idle database shows 0, although Postgres counts the polling queries late and in batches', () => {
-  let counted = transactionRate(notCounted, counters(5000), 0);
+  let counted = updateTransactionRate(initialRateState, counters(5000), 0);
   const rates = [5000, 5002, 5002, 5002, 5005, 5006].map((transactions, index) => {
-    counted = transactionRate(counted, counters(transactions), (index + 1) * 1000);
+    counted = updateTransactionRate(counted, counters(transactions), (index + 1) * 1000);
     return counted.perSecond;
   });
   expect(rates).toEqual([0, 0, 0, 0, 0, 0]);
 });
 
 test('computes the rate per second over the elapsed time, to two decimals', () => {
-  const counted = transactionRate(notCounted, counters(1000), 0);
-  expect(transactionRate(counted, counters(1302), 1500).perSecond).toBe(200);
-  expect(transactionRate(counted, counters(1102), 3000).perSecond).toBe(33.33);
+  const counted = updateTransactionRate(initialRateState, counters(1000), 0);
+  expect(updateTransactionRate(counted, counters(1302), 1500).perSecond).toBe(200);
+  expect(updateTransactionRate(counted, counters(1102), 3000).perSecond).toBe(33.33);
 });
 
 test('keeps the previous rate (initially null) if polled again before the statistics can have changed', () => {
-  const first = transactionRate(notCounted, counters(1000), 0);
-  const soon = transactionRate(first, counters(1000), 250);
+  const first = updateTransactionRate(initialRateState, counters(1000), 0);
+  const soon = updateTransactionRate(first, counters(1000), 250);
   expect(soon.perSecond).toBeNull();
   // Three of the 103 transactions in this second are paws-top's own queries.
-  const second = transactionRate(soon, counters(1103), 1000);
+  const second = updateTransactionRate(soon, counters(1103), 1000);
   expect(second.perSecond).toBe(100);
-  expect(transactionRate(second, counters(1103), 1300).perSecond).toBe(100);
+  expect(updateTransactionRate(second, counters(1103), 1300).perSecond).toBe(100);
 });
 
 test('after a statistics reset, the rate is null for one sample', () => {
-  const counted = transactionRate(notCounted, counters(1000), 0);
-  const reset = transactionRate(counted, counters(3), 1000);
+  const counted = updateTransactionRate(initialRateState, counters(1000), 0);
+  const reset = updateTransactionRate(counted, counters(3), 1000);
   expect(reset.perSecond).toBeNull();
-  expect(transactionRate(reset, counters(15), 2000).perSecond).toBe(10);
+  expect(updateTransactionRate(reset, counters(15), 2000).perSecond).toBe(10);
 });
 
 test('ignores a delayed statistics flush when computing the rate', () => {
   // Samples from a PostgreSQL 15 standby that a client checks for the primary role 20 times a second, then is promoted.
-  const seen = [
+  const samples = [
     [0, 38, 3_137],
     [1_000, 48, 4_139],
     [2_000, 409, 23_467],
     [3_000, 420, 24_474],
   ] as const;
-  let counted = notCounted;
-  const rates = seen.map(([at, transactions, sessionMs]) => {
-    counted = transactionRate(counted, counters(transactions, sessionMs), at);
+  let counted = initialRateState;
+  const rates = samples.map(([at, transactions, sessionMs]) => {
+    counted = updateTransactionRate(counted, counters(transactions, sessionMs), at);
     return counted.perSecond;
   });
   expect(rates).toEqual([null, 8, 8, 10]);
 });
 
 test('does not mistake a busy database with many sessions for a delayed flush', () => {
-  const counted = transactionRate(notCounted, counters(0, 0, 20), 0);
-  expect(transactionRate(counted, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
+  const counted = updateTransactionRate(initialRateState, counters(0, 0, 20), 0);
+  expect(updateTransactionRate(counted, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
   // Half of the sessions have ended and flushed their last second.
-  expect(transactionRate(counted, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
+  expect(updateTransactionRate(counted, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
 });
 
 /** Starts a server that rejects the startup message with an error, as Postgres does. */

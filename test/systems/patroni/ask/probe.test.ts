@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import {
-  namedIn,
+  findNameInCluster,
   openPatroniProbe,
   parseCluster,
   parseHistory,
@@ -10,18 +10,22 @@ import { parseSettings } from '../../../../source/systems/patroni/ask/settings.t
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
 
-type Answer = { readonly status: number; readonly body: Record<string, unknown> };
-type Answers = { readonly own: Answer; readonly cluster: Answer; readonly history: Answer };
-const read = (situation: string) => fixture<Answers>('patroni', situation);
+type RecordedResponse = { readonly status: number; readonly body: Record<string, unknown> };
+type RecordedResponses = {
+  readonly own: RecordedResponse;
+  readonly cluster: RecordedResponse;
+  readonly history: RecordedResponse;
+};
+const read = (situation: string) => fixture<RecordedResponses>('patroni', situation);
 
 test("parses a leader as a primary with replication streams, including the sync standby's", () => {
-  const claim = parsePatroni(read('healthy-leader').own.body);
-  expect(claim).toMatchObject({ scope: 'paws', version: '4.0.7', role: 'primary', state: 'running', timeline: 1 });
-  expect(claim.streams.map((stream) => stream.syncState).sort()).toEqual(['async', 'sync']);
-  expect(claim.receivedLsn).toBeGreaterThan(1e6);
-  expect(claim.replayedLsn).toBe(claim.receivedLsn);
-  expect(claim.dcsLastSeen).toBeGreaterThan(Date.UTC(2020));
-  expect(claim).toMatchObject({
+  const status = parsePatroni(read('healthy-leader').own.body);
+  expect(status).toMatchObject({ scope: 'paws', version: '4.0.7', role: 'primary', state: 'running', timeline: 1 });
+  expect(status.streams.map((stream) => stream.syncState).sort()).toEqual(['async', 'sync']);
+  expect(status.receivedLsn).toBeGreaterThan(1e6);
+  expect(status.replayedLsn).toBe(status.receivedLsn);
+  expect(status.dcsLastSeen).toBeGreaterThan(Date.UTC(2020));
+  expect(status).toMatchObject({
     paused: false,
     clusterUnlocked: false,
     failsafe: false,
@@ -104,7 +108,7 @@ test.each([null, [], 'ok', { state: 'running' }, { members: [] }])('rejects %j a
 });
 
 /** Serves like Patroni: HTTP/1.0 without Content-Length, closing each connection. A `null` answer hangs. */
-async function serve(answers: (path: string) => Answer | null) {
+async function serve(answers: (path: string) => RecordedResponse | null) {
   const asked: string[] = [];
   const server = await startServer((socket) => {
     socket.once('data', (request: Buffer) => {
@@ -120,14 +124,14 @@ async function serve(answers: (path: string) => Answer | null) {
   return { server, asked };
 }
 
-const by = (answers: Answers) => (path: string) =>
+const routeTo = (answers: RecordedResponses) => (path: string) =>
   path === '/cluster' ? answers.cluster : path === '/history' ? answers.history : answers.own;
 
 test('fetches the history on the first poll and when the timeline changes', async () => {
   const before = read('healthy-leader');
   const own = { status: 200, body: { ...before.own.body, timeline: 2 } };
   let current = before;
-  const { server, asked } = await serve((path) => by(current)(path));
+  const { server, asked } = await serve((path) => routeTo(current)(path));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
   const histories = () => asked.filter((path) => path === '/history').length;
 
@@ -139,7 +143,10 @@ test('fetches the history on the first poll and when the timeline changes', asyn
   current = {
     ...before,
     own,
-    history: { status: 200, body: [[1, 25, 'why', '2026-11-23T15:20:58+00:00', 'patroni2']] } as unknown as Answer,
+    history: {
+      status: 200,
+      body: [[1, 25, 'why', '2026-11-23T15:20:58+00:00', 'patroni2']],
+    } as unknown as RecordedResponse,
   };
   expect((await probe.ask()).history).toMatchObject([{ timeline: 1, newLeader: 'patroni2' }]);
   expect(histories()).toBe(2);
@@ -148,13 +155,13 @@ test('fetches the history on the first poll and when the timeline changes', asyn
 
 test('requests missing settings on every poll until the cluster has them, then stops', async () => {
   const answers = read('healthy-leader');
-  const set = { status: 200, body: { ttl: 20, synchronous_mode: true } } as unknown as Answer;
-  let config: Answer = { status: 502, body: null } as unknown as Answer;
-  const { server, asked } = await serve((path) => (path === '/config' ? config : by(answers)(path)));
+  const set = { status: 200, body: { ttl: 20, synchronous_mode: true } } as unknown as RecordedResponse;
+  let config: RecordedResponse = { status: 502, body: null } as unknown as RecordedResponse;
+  const { server, asked } = await serve((path) => (path === '/config' ? config : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
-  for (let ask = 0; ask < 2; ask++) expect((await probe.ask()).settings).toBeNull();
+  for (let poll = 0; poll < 2; poll++) expect((await probe.ask()).settings).toBeNull();
   config = set;
-  for (let ask = 0; ask < 3; ask++) expect((await probe.ask()).settings).toMatchObject({ synchronousMode: 'on' });
+  for (let poll = 0; poll < 3; poll++) expect((await probe.ask()).settings).toMatchObject({ synchronousMode: 'on' });
   expect(asked.filter((path) => path === '/config')).toHaveLength(3);
   expect(asked.filter((path) => path === '/history')).toHaveLength(1);
   probe.close();
@@ -162,10 +169,10 @@ test('requests missing settings on every poll until the cluster has them, then s
 
 test("returns the member's own status when /cluster hangs, as it does without a DCS", async () => {
   const answers = read('after-docs-no-leader');
-  const { server } = await serve((path) => (path === '/cluster' ? null : by(answers)(path)));
+  const { server } = await serve((path) => (path === '/cluster' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 400);
-  const claim = await probe.ask(); // would reject if the probe timed out
-  expect(claim).toMatchObject({ name: 'patroni2', clusterUnlocked: true, cluster: null });
+  const status = await probe.ask(); // would reject if the probe timed out
+  expect(status).toMatchObject({ name: 'patroni2', clusterUnlocked: true, cluster: null });
   probe.close();
   await expect.poll(server.open).toBe(0);
 });
@@ -173,21 +180,21 @@ test("returns the member's own status when /cluster hangs, as it does without a 
 test('when all optional requests hang, answers in time, backs off and leaves no socket open', async () => {
   const answers = read('healthy-replica');
   let hangs = true;
-  const { server, asked } = await serve((path) => (hangs && path !== '/health' ? null : by(answers)(path)));
+  const { server, asked } = await serve((path) => (hangs && path !== '/health' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 400);
   expect(await probe.ask()).toMatchObject({ role: 'replica', cluster: null, history: null });
   await expect.poll(server.open).toBe(0);
 
   hangs = false;
   const before = asked.length;
-  for (let ask = 0; ask < 3; ask++) expect((await probe.ask()).cluster).toBeNull();
+  for (let poll = 0; poll < 3; poll++) expect((await probe.ask()).cluster).toBeNull();
   expect(asked.slice(before)).toEqual(['/health', '/health', '/health']);
   probe.close();
 });
 
 test('a hanging /history delays only one poll and does not time it out', async () => {
   const answers = read('healthy-leader');
-  const { server, asked } = await serve((path) => (path === '/history' ? null : by(answers)(path)));
+  const { server, asked } = await serve((path) => (path === '/history' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1_500);
   expect((await probe.ask()).cluster?.members).toHaveLength(3);
   await probe.ask();
@@ -200,10 +207,10 @@ test('a hanging /history delays only one poll and does not time it out', async (
 test("fetches /cluster on every third poll and when the member's status changes", async () => {
   const answers = read('healthy-replica');
   let own = answers.own;
-  const { server, asked } = await serve((path) => by({ ...answers, own })(path));
+  const { server, asked } = await serve((path) => routeTo({ ...answers, own })(path));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
   const clusters = () => asked.filter((path) => path === '/cluster').length;
-  for (let ask = 0; ask < 5; ask++) expect((await probe.ask()).cluster?.members).toHaveLength(3);
+  for (let poll = 0; poll < 5; poll++) expect((await probe.ask()).cluster?.members).toHaveLength(3);
   expect(clusters()).toBe(2);
   own = { ...own, body: { ...own.body, role: 'primary' } };
   await probe.ask();
@@ -275,6 +282,9 @@ test("takes a member's name from the cluster view if it does not report one, as 
     ],
   });
   const member = (name: string) => ({ name, system: 'patroni' as const, container: name, aliases: [name] });
-  expect([namedIn(cluster, member('db2')), namedIn(cluster, member('pg-0'))]).toEqual(['pg-1', 'pg-0']);
-  expect([namedIn(cluster, member('other')), namedIn(null, member('db1'))]).toEqual(['', '']);
+  expect([findNameInCluster(cluster, member('db2')), findNameInCluster(cluster, member('pg-0'))]).toEqual([
+    'pg-1',
+    'pg-0',
+  ]);
+  expect([findNameInCluster(cluster, member('other')), findNameInCluster(null, member('db1'))]).toEqual(['', '']);
 });

@@ -1,31 +1,31 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openWatches } from '../../../../source/drills/watches.ts';
 import type { Access } from '../../../../source/engine/types.ts';
-import { leaseLeft } from '../../../../source/systems/patroni/ask/leader-key.ts';
-import { startEtcd, startHttp, storeOf } from '../../../drills/fake-etcd.ts';
-import { collect, three } from '../../../drills/signals.ts';
-import { within } from '../../../helpers/within.ts';
+import { readLeaderLeaseMs } from '../../../../source/systems/patroni/ask/leader-key.ts';
+import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
+import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
+import { expectWithinMs } from '../../../helpers/within.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
 const patroni = async (): Promise<readonly Access[]> => {
   const { port } = await startHttp(() => ({ body: { patroni: { scope: 'paws' } } }));
-  return three('patroni').map((member) => ({ ...accessTo(port, 'patroni'), member }));
+  return threeMembersOf('patroni').map((member) => ({ ...accessTo(port, 'patroni'), member }));
 };
 const etcd = (port: number, n: number): Access => {
   const access = accessTo(port, 'etcd');
   return { ...access, member: { ...access.member, name: `etcd${n}` } };
 };
 
-async function watching(access: readonly Access[]) {
-  const heard = collect();
-  const { close } = await openWatches({ access, systems: ['patroni'], onSignal: heard.tell });
+async function startWatching(access: readonly Access[]) {
+  const collector = collectSignals();
+  const { close } = await openWatches({ access, systems: ['patroni'], onSignal: collector.tell });
   onTestFinished(close);
-  return { ...heard, close };
+  return { ...collector, close };
 }
 
 test('emits each change once, from the etcd member that reports it first', async () => {
   const [one, two] = [await startEtcd(), await startEtcd()];
-  const { lines, next } = await watching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
+  const { lines, next } = await startWatching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
   await expect.poll(() => one.streams() + two.streams()).toBe(2);
   one.say('leader', null, 101);
   await next(/detected/);
@@ -44,7 +44,7 @@ test('emits each change once, from the etcd member that reports it first', async
 
 test('tolerates an etcd member that is down, and resumes a broken watch where it stopped', async () => {
   const one = await startEtcd();
-  const { next, lines } = await watching([...(await patroni()), etcd(await closedPort(), 1), etcd(one.port, 2)]);
+  const { next, lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1), etcd(one.port, 2)]);
   one.say('status', '{}', 104);
   one.say('failover', '{"leader":"patroni1","member":"patroni3"}', 105);
   await next(/asked for a new leader: patroni3 instead of patroni1/);
@@ -58,7 +58,7 @@ test('tolerates an etcd member that is down, and resumes a broken watch where it
 
 test('reacquiring the key counts as an election, but rewriting the same value does not', async () => {
   const one = await startEtcd();
-  const { next, lines } = await watching([...(await patroni()), etcd(one.port, 1)]);
+  const { next, lines } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
   one.say('leader', 'patroni1', 101);
   one.say('leader', null, 102);
   one.say('leader', 'patroni1', 103);
@@ -67,14 +67,14 @@ test('reacquiring the key counts as an election, but rewriting the same value do
 });
 
 test('finds the key in a non-default namespace among thousands of other keys', async () => {
-  const one = await startEtcd({ at: '/ours/paws/', store: storeOf('/ours/paws/', { others: 3_000 }) });
-  const { next } = await watching([...(await patroni()), etcd(one.port, 1)]);
+  const one = await startEtcd({ at: '/ours/paws/', store: createEtcdStore('/ours/paws/', { others: 3_000 }) });
+  const { next } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
   one.say('leader', 'patroni2', 101);
   expect(await next(/elected/)).toMatchObject({ leader: 'patroni2', system: 'patroni' });
 });
 
 test('emits a note if the key cannot be watched', async () => {
-  const { lines } = await watching([...(await patroni()), etcd(await closedPort(), 1)]);
+  const { lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1)]);
   expect(lines()).toEqual([
     expect.stringMatching(/^note paws-top Patroni's leader key is not watched: .*ECONNREFUSED/),
   ]);
@@ -82,7 +82,7 @@ test('emits a note if the key cannot be watched', async () => {
 
 test('emits nothing and leaves no stream open after close', async () => {
   const one = await startEtcd();
-  const { close, signals } = await watching([...(await patroni()), etcd(one.port, 1)]);
+  const { close, signals } = await startWatching([...(await patroni()), etcd(one.port, 1)]);
   expect(one.streams()).toBe(1);
   close();
   one.say('leader', null, 101);
@@ -92,9 +92,9 @@ test('emits nothing and leaves no stream open after close', async () => {
 
 test('returns the remaining lease time in ms, or null if no etcd member answers', async () => {
   const one = await startEtcd();
-  expect(await leaseLeft([...(await patroni()), etcd(one.port, 1), etcd(await closedPort(), 2)])).toBe(13_000);
+  expect(await readLeaderLeaseMs([...(await patroni()), etcd(one.port, 1), etcd(await closedPort(), 2)])).toBe(13_000);
   const startedAt = performance.now();
   const silent = await startHttp(() => null);
-  expect(await leaseLeft([...(await patroni()), etcd(silent.port, 1)])).toBeNull();
-  within(performance.now() - startedAt, 1_500);
+  expect(await readLeaderLeaseMs([...(await patroni()), etcd(silent.port, 1)])).toBeNull();
+  expectWithinMs(performance.now() - startedAt, 1_500);
 });

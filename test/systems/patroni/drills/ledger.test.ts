@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { openLedger } from '../../../../source/drills/ledgers.ts';
 import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
-import { startPostgres, type Told } from '../../../drills/fake-postgres.ts';
+import { type FakePostgresReply, startPostgres } from '../../../drills/fake-postgres.ts';
 import { accessTo, type FakeServer, startServer } from '../../fake-server.ts';
 
 async function ledgerOf({ port }: FakeServer, most = 1): Promise<Ledger> {
@@ -17,7 +17,7 @@ const written = { row: { writable: 't', written: 't' } } as const;
 const primary = { row: { writable: 't' } } as const;
 const standby = { row: { writable: 'f' } } as const;
 /** Starts a fake primary that responds to every write in this way. */
-const inserting = (told: Told | 'hangs') => startPostgres((sql) => (isWrite(sql) ? told : primary));
+const startPrimary = (reply: FakePostgresReply | 'hangs') => startPostgres((sql) => (isWrite(sql) ? reply : primary));
 
 const first = (ledger: Ledger) => ledger.attempts()[0];
 
@@ -39,13 +39,13 @@ test.each([
   ],
   ['any warning', { severity: 'ADVERTENCIA', code: '01000', text: 'algo' }],
 ] as const)('%s makes a successful write indeterminate', async (_, notice) => {
-  const ledger = await ledgerOf(await inserting({ ...written, notice }));
+  const ledger = await ledgerOf(await startPrimary({ ...written, notice }));
   await expect.poll(() => first(ledger)).toMatchObject({ outcome: 'indeterminate', why: notice.text });
 });
 
 test('an informational notice does not make a write indeterminate', async () => {
   const ledger = await ledgerOf(
-    await inserting({ ...written, notice: { severity: 'LOG', code: '00000', text: 'duration: 1 ms' } }),
+    await startPrimary({ ...written, notice: { severity: 'LOG', code: '00000', text: 'duration: 1 ms' } }),
   );
   await expect.poll(() => first(ledger)?.outcome).toBe('acked');
 });
@@ -57,16 +57,16 @@ test.each([
   ['53100', 'could not extend file', 'indeterminate'],
   ['40001', 'could not serialize access', 'indeterminate'],
 ] as const)('%s, %s: %s', async (code, text, outcome) => {
-  const ledger = await ledgerOf(await inserting({ error: { code, text } }));
+  const ledger = await ledgerOf(await startPrimary({ error: { code, text } }));
   await expect.poll(() => first(ledger)).toMatchObject({ outcome, why: `${text} (${code})` });
 });
 
-test.each<[string, Told | 'hangs']>([
+test.each<[string, FakePostgresReply | 'hangs']>([
   ['ends without a word', { ends: true }],
   ['is shut down', { error: { severity: 'FATAL', code: '57P01', text: 'terminating connection' }, ends: true }],
   ['hangs', 'hangs'],
-])('a write is indeterminate if the server %s while handling it', async (_, told) => {
-  const ledger = await ledgerOf(await inserting(told));
+])('a write is indeterminate if the server %s while handling it', async (_, reply) => {
+  const ledger = await ledgerOf(await startPrimary(reply));
   await expect.poll(() => first(ledger)?.outcome).toBe('indeterminate');
   expect(ledger.counts()).toMatchObject({ acked: 0, failed: 0 });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { redisSwitchoverUndo, settleRedis } from '../../../../source/systems/redis/actions/settle.ts';
+import { cleanUpRedisSwitchover, redisSwitchoverUndo } from '../../../../source/systems/redis/actions/settle.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
@@ -22,16 +22,18 @@ test('undoes an interrupted switchover, and is idempotent', async () => {
   const undo = await redisSwitchoverUndo(access);
   node('redis3').priority = 1;
   Object.assign(node('redis2'), { role: 'master', paused: true });
-  expect(await settleRedis(undo, access)).toBe('redis2 follows redis1, replica-priority of redis3 is 100 again');
+  expect(await cleanUpRedisSwitchover(undo, access)).toBe(
+    'redis2 follows redis1, replica-priority of redis3 is 100 again',
+  );
   expect(node('redis2')).toMatchObject({ role: 'slave', follows: '10.0.0.1', paused: false });
-  expect(await settleRedis(undo, access)).toBeNull();
+  expect(await cleanUpRedisSwitchover(undo, access)).toBeNull();
 });
 
 test('leaves a master alone if no Sentinel monitors it', async () => {
   const { access, node } = await startSentinels({ alone: true });
   const undo = await redisSwitchoverUndo(access);
   node('redis2').role = 'master';
-  expect(await settleRedis(undo, access)).toBe('redis2 follows redis1');
+  expect(await cleanUpRedisSwitchover(undo, access)).toBe('redis2 follows redis1');
   expect(node('redis-queue4').role).toBe('master');
 });
 
@@ -39,7 +41,7 @@ test('unpauses writes on a second master only after it has become a replica', as
   const { access, node, log } = await startSentinels();
   const undo = await redisSwitchoverUndo(access);
   Object.assign(node('redis2'), { role: 'master', paused: true });
-  await settleRedis(undo, access);
+  await cleanUpRedisSwitchover(undo, access);
   expect(log.indexOf('redis2 client unpause')).toBeGreaterThan(log.indexOf('redis2 replicaof 10.0.0.1 6379'));
 });
 
@@ -48,8 +50,10 @@ test('throws for an unreachable member only after restoring the others', async (
   const undo = await redisSwitchoverUndo(access);
   node('redis3').priority = 1;
   const down = accessTo(await closedPort()).endpoint;
-  const now = access.map((way) => (way.member.name === 'redis1' ? { ...way, endpoint: down } : way));
-  await expect(settleRedis(undo, now)).rejects.toMatchObject({ kind: 'refused' });
+  const now = access.map((connection) =>
+    connection.member.name === 'redis1' ? { ...connection, endpoint: down } : connection,
+  );
+  await expect(cleanUpRedisSwitchover(undo, now)).rejects.toMatchObject({ kind: 'refused' });
   expect(node('redis3').priority).toBe(100);
 });
 
@@ -57,6 +61,6 @@ test('ignores a member that no longer exists', async () => {
   const { access, node } = await startSentinels();
   const undo = await redisSwitchoverUndo(access);
   node('redis3').priority = 1;
-  const left = access.filter(({ member }) => member.name !== 'redis2');
-  expect(await settleRedis(undo, left)).toBe('replica-priority of redis3 is 100 again');
+  const remaining = access.filter(({ member }) => member.name !== 'redis2');
+  expect(await cleanUpRedisSwitchover(undo, remaining)).toBe('replica-priority of redis3 is 100 again');
 });

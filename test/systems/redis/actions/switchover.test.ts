@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { redisSwitchoverUndo, settleRedis } from '../../../../source/systems/redis/actions/settle.ts';
+import { cleanUpRedisSwitchover, redisSwitchoverUndo } from '../../../../source/systems/redis/actions/settle.ts';
 import { switchOverRedis } from '../../../../source/systems/redis/actions/switchover.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 
@@ -99,7 +99,7 @@ test('if the failover completes after the timeout, writes stay paused until the 
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject({ kind: 'timeout' });
   expect(node('redis1')).toMatchObject({ role: 'master', paused: true });
   await expect.poll(() => node('redis2').role).toBe('master');
-  expect(await settleRedis(undo, access)).toBe('redis1 follows redis2');
+  expect(await cleanUpRedisSwitchover(undo, access)).toBe('redis1 follows redis2');
   expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.2', paused: false });
 });
 

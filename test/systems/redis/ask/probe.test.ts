@@ -7,18 +7,18 @@ import { fixture } from '../../fixture.ts';
 const read = (situation: string) => fixture<{ info: string[] }>('redis', situation).info.join('\r\n');
 
 test('a master lists its replicas and their offsets', () => {
-  const claim = parseRedisInfo(read('master'));
-  expect(claim).toMatchObject({ role: 'master', version: '8.0.2', masterAddress: null, link: null, loading: false });
-  expect(claim.runId).toMatch(/^[0-9a-f]{40}$/);
-  expect(claim.replicas).toContainEqual(
+  const status = parseRedisInfo(read('master'));
+  expect(status).toMatchObject({ role: 'master', version: '8.0.2', masterAddress: null, link: null, loading: false });
+  expect(status.runId).toMatch(/^[0-9a-f]{40}$/);
+  expect(status.replicas).toContainEqual(
     expect.objectContaining({ address: expect.stringMatching(/^172\.28\.3\.\d:6379$/), state: 'online' }),
   );
-  expect(claim.replicas[0]?.offset).toBeGreaterThan(0);
-  expect(claim.offset).toBeGreaterThan(0);
-  expect(claim.memoryBytes).toBeGreaterThan(100_000);
-  expect(claim.maxMemoryBytes).toBe(67_108_864);
-  expect(claim.keys).toBeGreaterThan(0);
-  expect(claim.clients).toBeGreaterThan(0);
+  expect(status.replicas[0]?.offset).toBeGreaterThan(0);
+  expect(status.offset).toBeGreaterThan(0);
+  expect(status.memoryBytes).toBeGreaterThan(100_000);
+  expect(status.maxMemoryBytes).toBe(67_108_864);
+  expect(status.keys).toBeGreaterThan(0);
+  expect(status.clients).toBeGreaterThan(0);
 });
 
 test("parses Valkey's own version, and the other fields as for Redis", () => {
@@ -42,8 +42,8 @@ test('reports whether a master refuses writes because of memory (noeviction) or 
   expect(parseRedisInfo(info).full).toBe('memory');
   expect(parseRedisInfo(`${info}\r\nmem_not_counted_for_evict:9000000`).full).toBeUndefined();
   expect(parseRedisInfo(info.replace('noeviction', 'allkeys-lru')).full).toBeUndefined();
-  const ill = read('master').replace('aof_last_write_status:ok', 'aof_last_write_status:err');
-  expect(parseRedisInfo(ill).full).toBe('disk');
+  const diskError = read('master').replace('aof_last_write_status:ok', 'aof_last_write_status:err');
+  expect(parseRedisInfo(diskError).full).toBe('disk');
 });
 
 test('checks whether a master refuses writes if its last snapshot failed or it has too few replicas', async () => {
@@ -61,30 +61,30 @@ test('checks whether a master refuses writes if its last snapshot failed or it h
     [`${read('master')}\r\nredis_mode:cluster`, 'PONG', '0', 'cluster', true],
   ];
   for (const [info, ping, wanted, full, asked] of table) {
-    const said: string[] = [];
-    const server = await startRedis(([name = '', ...words]) => {
-      said.push(name);
+    const received: string[] = [];
+    const server = await startRedis(([name = '', ...args]) => {
+      received.push(name);
       if (name === 'info') return info;
       if (name === 'ping') return ping;
       if (name === 'cluster') return info.includes('redis_mode:cluster') ? 'cluster_state:fail\r\n' : notInCluster;
-      return name === 'config' ? [words[1] ?? '', wanted] : 'OK';
+      return name === 'config' ? [args[1] ?? '', wanted] : 'OK';
     });
     const probe = openRedisProbe(accessTo(server.port), 1_000);
-    expect([(await probe.ask()).full, said.includes('ping')]).toEqual([full, asked]);
+    expect([(await probe.ask()).full, received.includes('ping')]).toEqual([full, asked]);
     probe.close();
   }
 });
 
 test('a replica names its master, and its link is up', () => {
-  const claim = parseRedisInfo(read('replica'));
-  expect(claim).toMatchObject({ role: 'slave', link: 'up', replicas: [] });
-  expect(claim.masterAddress).toMatch(/^172\.28\.3\.\d:6379$/);
-  expect(claim.offset).toBeGreaterThan(0);
+  const status = parseRedisInfo(read('replica'));
+  expect(status).toMatchObject({ role: 'slave', link: 'up', replicas: [] });
+  expect(status.masterAddress).toMatch(/^172\.28\.3\.\d:6379$/);
+  expect(status.offset).toBeGreaterThan(0);
 });
 
 test('a disconnected replica keeps its own offset, and an unset memory limit is null', () => {
-  const claim = parseRedisInfo(read('link-down'));
-  expect(claim).toMatchObject({
+  const status = parseRedisInfo(read('link-down'));
+  expect(status).toMatchObject({
     link: 'down',
     masterAddress: '127.0.0.1:6391',
     offset: 1,
@@ -124,10 +124,10 @@ test.each([
   ["NOPERM User x has no permissions to run the 'info' command", 'unauthorized'],
   ['LOADING Redis is loading the dataset in memory', 'rejected'],
   ['ERR max number of clients reached', 'rejected'],
-] as const)('%s is %s', async (text, kind, told: string = text) => {
+] as const)('%s is %s', async (text, kind, message: string = text) => {
   const server = await startRedis(() => new Error(text));
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind, message: expect.stringContaining(told) });
+  await expect(probe.ask()).rejects.toMatchObject({ kind, message: expect.stringContaining(message) });
   probe.close();
 });
 

@@ -3,9 +3,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { masker } from '../../../../source/engine/compose/masker.ts';
+import { createLogRedactor } from '../../../../source/engine/compose/masker.ts';
 import { openRedisProbe } from '../../../../source/systems/redis/ask/probe.ts';
-import { redisFinding } from '../../../../source/systems/redis/find.ts';
+import { redisDiscovery } from '../../../../source/systems/redis/find.ts';
 import { ensureCondaPackage, freePort } from '../../../helpers/programs.ts';
 import { eventually } from '../../../helpers/stack.ts';
 import { accessTo } from '../../fake-server.ts';
@@ -46,14 +46,14 @@ test("finds the primary's password in a config file that Valkey rewrote, and red
   send('config rewrite');
   expect(readFileSync(path, 'utf8')).toContain('primaryauth');
 
-  const given = { args: [path], env: {} };
-  const file = await redisFinding.file(given, async (name) => readFileSync(name, 'utf8'));
-  expect(redisFinding.knows?.({ ...given, file })).toEqual([
+  const config = { args: [path], env: {} };
+  const file = await redisDiscovery.file(config, async (name) => readFileSync(name, 'utf8'));
+  expect(redisDiscovery.knows?.({ ...config, file })).toEqual([
     { system: 'redis', at: [`127.0.0.1:${primaryPort}`], credentials: { username: 'copier', password: 'hush' } },
   ]);
 
   writeFileSync(path, 'primaryauth hush extra\n');
   const { stdout, stderr } = spawnSync(join(bin, 'valkey-server'), [path], { cwd, encoding: 'utf8', timeout: 10_000 });
   expect(stdout + stderr).toContain('hush');
-  expect((stdout + stderr).split('\n').map(masker({})).join('\n')).not.toContain('hush');
+  expect((stdout + stderr).split('\n').map(createLogRedactor({})).join('\n')).not.toContain('hush');
 });

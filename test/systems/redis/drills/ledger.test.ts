@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { cleanLedger, openLedger } from '../../../../source/drills/ledgers.ts';
-import { tally } from '../../../../source/drills/report/tally.ts';
+import { tallyWrites } from '../../../../source/drills/report/tally.ts';
 import type { Ledger } from '../../../../source/systems/kit/drills/types.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort, type FakeServer, startServer } from '../../fake-server.ts';
@@ -63,9 +63,9 @@ test('reports each acknowledged write that was not stored as lost', async () => 
   const from = performance.now();
   await writeAll(ledger, 5);
   const read = await ledger.read('redis1');
-  const told = tally({ attempts: ledger.attempts(), read, injectedAt: null, from, to: performance.now() });
-  expect(told.writes).toMatchObject({ acked: 5, lost: 2, unexpected: 0 });
-  expect(told.lost.map(({ id, member }) => [id, member])).toEqual([
+  const result = tallyWrites({ attempts: ledger.attempts(), read, injectedAt: null, from, to: performance.now() });
+  expect(result.writes).toMatchObject({ acked: 5, lost: 2, unexpected: 0 });
+  expect(result.lost.map(({ id, member }) => [id, member])).toEqual([
     ['r1-2', 'redis1'],
     ['r1-3', 'redis1'],
   ]);
@@ -152,20 +152,22 @@ test('cleans up both masters if there are two', async () => {
 });
 
 test('cleans up a replica that is being promoted once it is a master', async () => {
-  let asked = 0;
+  let roleQueries = 0;
   const old = redisWith();
-  const next = redisWith({ role: () => (++asked > 2 ? master : slave) });
+  const next = redisWith({ role: () => (++roleQueries > 2 ? master : slave) });
   next.kept.add('r1-1');
   await cleanLedger('redis', 'r1', [accessTo((await old.start()).port), accessTo((await next.start()).port)]);
   expect(next.kept.size).toBe(0);
 });
 
 test('cleanup fails while a replica is not connected to its master', async () => {
-  const astray: Reply = ['slave', '10.0.0.1', 6379, 'connecting', -1];
-  const ways = [redisWith(), redisWith({ role: () => astray })].map(async ({ start }) =>
+  const disconnected: Reply = ['slave', '10.0.0.1', 6379, 'connecting', -1];
+  const connections = [redisWith(), redisWith({ role: () => disconnected })].map(async ({ start }) =>
     accessTo((await start()).port),
   );
-  await expect(cleanLedger('redis', 'r1', await Promise.all(ways))).rejects.toThrow(/does not follow its master yet/);
+  await expect(cleanLedger('redis', 'r1', await Promise.all(connections))).rejects.toThrow(
+    /does not follow its master yet/,
+  );
 });
 
 test('opening and cleaning up fail with connection refused on a closed port', async () => {

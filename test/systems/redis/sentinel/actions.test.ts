@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { sentinelActions } from '../../../../source/systems/redis/sentinel/actions.ts';
-import { cluster, fakeMeans } from '../../../actions/fake-means.ts';
+import { clusterTarget, fakeActionDependencies } from '../../../actions/fake-means.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 import { healthySnapshot } from '../../../helpers/snapshots.ts';
 
@@ -8,7 +8,7 @@ const reset = sentinelActions.find(({ id }) => id === 'sentinel.reset');
 
 test('resets each Sentinel and waits until it sees the master again', async () => {
   const { access, log } = await startSentinels();
-  const given = fakeMeans(healthySnapshot(), { access }).running([cluster('sentinel')]);
+  const given = fakeActionDependencies(healthySnapshot(), { access }).running([clusterTarget('sentinel')]);
   expect(await reset?.run(given)).toBe('sentinel1 found paws-redis-master anew');
   expect(given.said).toEqual(['sentinel1 has forgotten who is gone, and sees redis1']);
   expect(log).toEqual(['sentinel1 reset']);
@@ -17,7 +17,7 @@ test('resets each Sentinel and waits until it sees the master again', async () =
 test('an aborted reset lists the Sentinels that were not reset', async () => {
   const { access, log } = await startSentinels();
   const signal = AbortSignal.abort();
-  const given = fakeMeans(healthySnapshot(), { access }).running([cluster('sentinel')], { signal });
+  const given = fakeActionDependencies(healthySnapshot(), { access }).running([clusterTarget('sentinel')], { signal });
   await expect(reset?.run(given)).rejects.toThrow('stopped: sentinel1 not reset');
   expect(log).toEqual([]);
 });

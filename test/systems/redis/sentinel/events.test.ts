@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { SentinelMaster } from '../../../../source/base/usage.ts';
-import { sentinelReader } from '../../../../source/systems/redis/sentinel/events.ts';
-import { three } from '../../../drills/signals.ts';
+import { createSentinelEventReader } from '../../../../source/systems/redis/sentinel/events.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
 
 const address = (name: string) => `10.0.0.${name.at(-1)} 6379`;
 const master = (name: string, more: Partial<SentinelMaster> = {}): SentinelMaster => ({
@@ -22,9 +22,9 @@ const master = (name: string, more: Partial<SentinelMaster> = {}): SentinelMaste
 });
 
 /** Three Sentinels that agree on redis1. */
-function settled() {
-  const members = three('redis');
-  const reader = sentinelReader(() => members);
+function agreeingSentinels() {
+  const members = threeMembersOf('redis');
+  const reader = createSentinelEventReader(() => members);
   for (const n of [1, 2, 3]) reader.seed(`sentinel${n}`, [master('redis1')]);
   const lines = (events: ReturnType<typeof reader.read>) => events.map(({ text }) => text);
   const hear = (by: number, channel: string, message: string) => lines(reader.read(`sentinel${by}`, channel, message));
@@ -41,7 +41,7 @@ function settled() {
 
 describe('identical messages from several Sentinels', () => {
   test('a new master is reported once, with a fact that names it', () => {
-    const { reader, switched } = settled();
+    const { reader, switched } = agreeingSentinels();
     const [event] = reader.read('sentinel2', '+switch-master', `paws ${address('redis1')} ${address('redis2')}`);
     expect(event).toMatchObject({
       source: 'redis',
@@ -56,14 +56,14 @@ describe('identical messages from several Sentinels', () => {
   });
 
   test('a later failover and a failback are each reported', () => {
-    const { switched } = settled();
+    const { switched } = agreeingSentinels();
     expect(switched(1, 'redis1', 'redis2')).toHaveLength(1);
     expect(switched(1, 'redis2', 'redis1')).toEqual(['redis1 is master (was redis2)']);
     expect(switched(2, 'redis1', 'redis2')).toHaveLength(1);
   });
 
   test('a down flag is reported when the first Sentinel sets it and when the last one clears it', () => {
-    const { flag } = settled();
+    const { flag } = agreeingSentinels();
     expect(flag(2, '+', 'sdown')).toEqual(['+s_down redis1 · sentinel2']);
     expect(flag(1, '+', 'sdown')).toEqual([]);
     expect(flag(1, '+', 'odown')).toEqual(['+o_down redis1 · sentinel1']);
@@ -72,7 +72,7 @@ describe('identical messages from several Sentinels', () => {
   });
 
   test('a promotion clears the down flags of the new master', () => {
-    const { flag, switched } = settled();
+    const { flag, switched } = agreeingSentinels();
     flag(1, '+', 'sdown');
     switched(1, 'redis1', 'redis2');
     switched(1, 'redis2', 'redis1');
@@ -82,7 +82,7 @@ describe('identical messages from several Sentinels', () => {
 
 describe('a Sentinel that disagrees', () => {
   test('is reported when it disagrees and when it agrees again', () => {
-    const { switched } = settled();
+    const { switched } = agreeingSentinels();
     switched(1, 'redis1', 'redis2');
     switched(2, 'redis1', 'redis2');
     expect(switched(3, 'redis1', 'redis3')).toEqual(['sentinel3 says redis3, the others redis2']);
@@ -91,8 +91,8 @@ describe('a Sentinel that disagrees', () => {
 });
 
 test('several masters monitored by the same Sentinels are tracked separately', () => {
-  const members = three('redis');
-  const reader = sentinelReader(() => members);
+  const members = threeMembersOf('redis');
+  const reader = createSentinelEventReader(() => members);
   for (const by of ['sentinel1', 'sentinel2']) {
     reader.seed(by, [master('redis3', { name: 'other' }), master('redis1')]);
   }
@@ -111,7 +111,7 @@ describe('filtering messages that are irrelevant to this stack', () => {
     ['+sdown', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379'],
     ['+vote-for-leader', '5f3a 7'],
   ])('%s %s is no event', (channel, message) => {
-    expect(settled().hear(1, channel, message)).toEqual([]);
+    expect(agreeingSentinels().hear(1, channel, message)).toEqual([]);
   });
 
   test.each([
@@ -125,26 +125,26 @@ describe('filtering messages that are irrelevant to this stack', () => {
       'failover of redis1 given up: no replica is good enough',
     ],
   ])('%s is', (channel, message, text) => {
-    expect(settled().hear(1, channel, message)).toEqual([text]);
+    expect(agreeingSentinels().hear(1, channel, message)).toEqual([text]);
   });
 });
 
 describe('resubscribing to a Sentinel after an interruption', () => {
   test('reports that nothing was missed if another Sentinel stayed subscribed', () => {
-    const { reader, lines, switched } = settled();
+    const { reader, lines, switched } = agreeingSentinels();
     switched(1, 'redis1', 'redis2');
     const events = reader.compare('sentinel3', [master('redis2', { configEpoch: 5 })], true);
     expect(lines(events)).toEqual(['sentinel3 is listened to again; nothing was missed']);
   });
 
   test('reports that nothing was missed if its state is unchanged', () => {
-    const { reader, lines } = settled();
+    const { reader, lines } = agreeingSentinels();
     const events = reader.compare('sentinel3', [master('redis1')], false);
     expect(lines(events)).toEqual(['sentinel3 is listened to again; nothing was missed']);
   });
 
   test('clears its outdated s_down flag, so that the next s_down is reported too', () => {
-    const { reader, lines, flag } = settled();
+    const { reader, lines, flag } = agreeingSentinels();
     flag(3, '+', 'sdown');
     reader.lost('sentinel3');
     expect(lines(reader.compare('sentinel3', [master('redis1')], true))).toEqual([
@@ -155,7 +155,7 @@ describe('resubscribing to a Sentinel after an interruption', () => {
   });
 
   test('reports a missed master change or a possible failover and failback if no other Sentinel was subscribed', () => {
-    const { reader, lines, switched } = settled();
+    const { reader, lines, switched } = agreeingSentinels();
     expect(lines(reader.compare('sentinel3', [master('redis1', { configEpoch: 6 })], false))).toEqual([
       'sentinel3 is listened to again; failovers may be missing: epoch 4 → 6',
     ]);

@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
-import { keepSentinels } from '../../../../source/systems/redis/sentinel/keep.ts';
-import { collect, three } from '../../../drills/signals.ts';
+import { subscribeToSentinels } from '../../../../source/systems/redis/sentinel/keep.ts';
+import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
 
-const redis: readonly Access[] = three('redis').map((member) => ({ ...accessTo(1), member }));
+const redis: readonly Access[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
 const sentinel = (port: number, n: number): Access => ({
   ...accessTo(port, 'sentinel'),
   member: { name: `sentinel${n}`, system: 'sentinel', container: `sentinel${n}`, aliases: [] },
@@ -51,18 +51,18 @@ const masterOf = ({ master, epoch }: { master: number; epoch: number }): Reply =
   ...['quorum', '2', 'config-epoch', String(epoch)],
 ];
 
-async function keeping(...ways: readonly Access[]) {
-  const heard = collect();
-  const keeper = keepSentinels(heard.tell);
+async function subscribeTo(...connections: readonly Access[]) {
+  const heard = collectSignals();
+  const keeper = subscribeToSentinels(heard.tell);
   onTestFinished(keeper.close);
   const follow = (...found: readonly Access[]) => keeper.follow([...redis, ...found]);
-  follow(...ways);
+  follow(...connections);
   return { ...heard, follow };
 }
 
 test('three Sentinels reporting the same failover produce one event per step', async () => {
   const sentinels = [await startSentinel(), await startSentinel(), await startSentinel()];
-  const { signals, next } = await keeping(...sentinels.map(({ port }, index) => sentinel(port, index + 1)));
+  const { signals, next } = await subscribeTo(...sentinels.map(({ port }, index) => sentinel(port, index + 1)));
   await expect.poll(() => sentinels.map(({ asked }) => asked())).toEqual([1, 1, 1]);
   for (const one of sentinels) one.say('+sdown', 'master paws 10.0.0.1 6379');
   await next(/s_down/);
@@ -79,7 +79,7 @@ test('three Sentinels reporting the same failover produce one event per step', a
 
 test('a closed subscription is reopened, and nothing is missed while another Sentinel stays subscribed', async () => {
   const [one, two] = [await startSentinel(), await startSentinel()];
-  const { signals, next } = await keeping(sentinel(one.port, 1), sentinel(two.port, 2));
+  const { signals, next } = await subscribeTo(sentinel(one.port, 1), sentinel(two.port, 2));
   await expect.poll(() => one.asked() + two.asked()).toBe(2);
   one.drop();
   one.holds({ master: 2, epoch: 5 });
@@ -93,7 +93,7 @@ test('a closed subscription is reopened, and nothing is missed while another Sen
 
 test('a master change that happened while no Sentinel was subscribed is reported after reconnecting', async () => {
   const one = await startSentinel();
-  const { signals, next } = await keeping(sentinel(one.port, 1));
+  const { signals, next } = await subscribeTo(sentinel(one.port, 1));
   await expect.poll(one.asked).toBe(1);
   one.holds({ master: 3, epoch: 6 });
   one.drop();
@@ -106,7 +106,7 @@ test('a master change that happened while no Sentinel was subscribed is reported
 
 test('a Sentinel that moves is subscribed to at its new address, and a removed one is dropped', async () => {
   const [one, two] = [await startSentinel(), await startSentinel()];
-  const { follow, next } = await keeping(sentinel(one.port, 1));
+  const { follow, next } = await subscribeTo(sentinel(one.port, 1));
   await expect.poll(one.asked).toBe(1);
   follow(sentinel(two.port, 1));
   await next(/sentinel1 is listened to again; nothing was missed/);

@@ -1,9 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { onceForAll, readMessage } from '../../../../source/systems/redis/sentinel/messages.ts';
-import { three } from '../../../drills/signals.ts';
+import {
+  createSentinelDeduplicator,
+  interpretSentinelMessage,
+} from '../../../../source/systems/redis/sentinel/messages.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
 
-const known = { redis: three('redis'), sentinels: new Map([['5f3a', 'sentinel2']]) };
-const read = (channel: string, message: string) => readMessage({ channel, message }, known);
+const known = { redis: threeMembersOf('redis'), sentinels: new Map([['5f3a', 'sentinel2']]) };
+const read = (channel: string, message: string) => interpretSentinelMessage({ channel, message }, known);
 
 describe('interpreting Sentinel messages', () => {
   test.each([
@@ -69,13 +72,13 @@ describe('interpreting Sentinel messages', () => {
 
 describe('deduplicating the same message from three Sentinels', () => {
   test('reports the message only once', () => {
-    const isNew = onceForAll();
-    const told = ['sentinel1', 'sentinel2', 'sentinel3'].map((name, at) => isNew(name, '+sdown master', at));
-    expect(told).toEqual([true, false, false]);
+    const isNew = createSentinelDeduplicator();
+    const results = ['sentinel1', 'sentinel2', 'sentinel3'].map((name, at) => isNew(name, '+sdown master', at));
+    expect(results).toEqual([true, false, false]);
   });
 
   test('reports the message again if the same Sentinel repeats it or enough time has passed', () => {
-    const isNew = onceForAll();
+    const isNew = createSentinelDeduplicator();
     expect(isNew('sentinel1', '+sdown master', 0)).toBe(true);
     expect(isNew('sentinel1', '+sdown master', 500)).toBe(true);
     expect(isNew('sentinel2', '+sdown master', 900)).toBe(false);

@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import {
   openSentinelProbe,
   parsePeers,
+  parseQuorumCheck,
   parseSentinel,
-  parseUsable,
 } from '../../../../source/systems/redis/sentinel/probe.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
@@ -21,10 +21,10 @@ const read = (situation: string) => fixture<Recorded>('sentinel', situation);
 const parse = ({ myId, info, masters }: Recorded) => parseSentinel(myId, info, masters);
 
 test("parses a Sentinel's master, quorum and timeouts", () => {
-  const claim = parse(read('healthy'));
-  expect(claim.myId).toMatch(/^[0-9a-f]{40}$/);
-  expect(claim.tilt).toBe(false);
-  expect(claim.masters).toMatchObject([
+  const status = parse(read('healthy'));
+  expect(status.myId).toMatch(/^[0-9a-f]{40}$/);
+  expect(status.tilt).toBe(false);
+  expect(status.masters).toMatchObject([
     {
       name: 'paws',
       sdown: false,
@@ -35,8 +35,8 @@ test("parses a Sentinel's master, quorum and timeouts", () => {
       failoverTimeoutMs: 10_000,
     },
   ]);
-  expect(claim.masters[0]?.address).toMatch(/^172\.28\.3\.\d:6379$/);
-  expect(claim.masters[0]?.configEpoch).toBeGreaterThanOrEqual(0);
+  expect(status.masters[0]?.address).toMatch(/^172\.28\.3\.\d:6379$/);
+  expect(status.masters[0]?.configEpoch).toBeGreaterThanOrEqual(0);
 });
 
 test('a replica is recognized as down from its flags', () => {
@@ -77,10 +77,10 @@ test('parses TILT mode', () => {
 });
 
 test('both a success and an error from CKQUORUM are valid results', () => {
-  expect(parseUsable('OK 3 usable Sentinels. Quorum and failover authorization can be reached')?.ok).toBe(true);
+  expect(parseQuorumCheck('OK 3 usable Sentinels. Quorum and failover authorization can be reached')?.ok).toBe(true);
   const no = new Error('NOQUORUM 1 usable Sentinels. Not enough available Sentinels to reach the specified quorum');
-  expect(parseUsable(no)).toEqual({ ok: false, text: no.message });
-  expect(parseUsable(undefined)).toBeNull();
+  expect(parseQuorumCheck(no)).toEqual({ ok: false, text: no.message });
+  expect(parseQuorumCheck(undefined)).toBeNull();
 });
 
 test('a Redis server that is not a Sentinel is rejected as an invalid response', () => {

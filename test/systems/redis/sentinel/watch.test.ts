@@ -2,11 +2,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { countdown } from '../../../../source/base/countdown.ts';
 import { openWatches } from '../../../../source/drills/watches.ts';
 import type { Access } from '../../../../source/engine/types.ts';
-import { collect, three } from '../../../drills/signals.ts';
+import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo, closedPort, startServer } from '../../fake-server.ts';
 
-const redis: readonly Access[] = three('redis').map((member) => ({ ...accessTo(1), member }));
+const redis: readonly Access[] = threeMembersOf('redis').map((member) => ({ ...accessTo(1), member }));
 const sentinel = (port: number, n: number): Access => ({
   ...accessTo(port, 'sentinel'),
   member: { name: `sentinel${n}`, system: 'sentinel', container: `sentinel${n}`, aliases: [] },
@@ -35,7 +35,7 @@ async function startSentinel(id: string) {
 }
 
 async function listening(...sentinels: readonly Access[]) {
-  const heard = collect();
+  const heard = collectSignals();
   const { close } = await openWatches({ access: [...redis, ...sentinels], systems: ['redis'], onSignal: heard.tell });
   onTestFinished(close);
   return { ...heard, close };

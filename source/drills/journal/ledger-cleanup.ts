@@ -1,0 +1,45 @@
+import { toProblem } from '../../base/errors.ts';
+import type { Ledger } from '../../systems/kit/drills/types.ts';
+import { ledgerRunIdOf } from '../ledgers.ts';
+import { backendSystemOf } from '../measured.ts';
+import type { DrillRecorder } from '../recorder.ts';
+import type { DrillSafetyNet } from './safety.ts';
+
+/** Exceeds the duration of any drill apart from its fault. If the process dies sooner, cleanup runs immediately. */
+const cleanupTimeoutMs = 900_000;
+
+export function journalLedgerCleanup(
+  ledgers: readonly Ledger[],
+  run: string,
+  safety: DrillSafetyNet,
+  faultMs: number,
+): Promise<string> {
+  const undo = ledgers.map(({ system, database }) => ({
+    op: 'clean-ledger' as const,
+    name: `ledger of ${system}`,
+    system: backendSystemOf(system), // the system that stores the writes, not the proxy in front of it
+    run: ledgerRunIdOf(system, run),
+    ...(database === undefined ? {} : { database }),
+  }));
+  return safety.noteLedgers(undo, faultMs + cleanupTimeoutMs);
+}
+
+export async function cleanLedgers(
+  ledgers: readonly Ledger[],
+  entry: string,
+  safety: DrillSafetyNet,
+  recorder: DrillRecorder,
+): Promise<void> {
+  try {
+    await Promise.all(
+      ledgers.map(async (ledger) => {
+        await ledger.stop();
+        await ledger.clean();
+      }),
+    );
+    await safety.forget(entry);
+  } catch (error) {
+    // The entry stays in the journal, so the next heal retries the cleanup.
+    recorder.note('paws-top', `the test writes could not be removed: ${toProblem(error).message}`);
+  }
+}
