@@ -3,7 +3,7 @@ import process from 'node:process';
 import { StackError, toProblem } from './base/errors.ts';
 import { isUtf8 } from './base/locale.ts';
 import { holdYoungGeneration } from './base/young-generation.ts';
-import type { CommandDependencies } from './commands/command-means.ts';
+import type { CommandDependencies } from './commands/command-dependencies.ts';
 import { defaultFlags, type Flags, projectOf, refuseReadOnly, supportsColor } from './commands/flags.ts';
 import { createInterruptSignal } from './commands/interruption.ts';
 import type { OpenMonitorOptions } from './commands/open-monitor.ts';
@@ -72,7 +72,7 @@ function defaultArguments(): { command: null; words: readonly string[]; flags: F
 async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<number> {
   const [{ runScreen }, { createScreenDependencies }, monitor] = await Promise.all([
     import('./ui/run.tsx'),
-    import('./commands/screen-means.ts'),
+    import('./commands/screen-dependencies.ts'),
     loadMonitor(flags, { whole: true, keepsPast: true }),
   ]);
   const given = await createScreenDependencies({
@@ -145,7 +145,7 @@ async function down(flags: Flags): Promise<number> {
 /** Returns a function that opens the dependencies for a switchover; it is called only if a leader has to move. */
 function switchoverDependencies(flags: Flags) {
   return async (project: string) => {
-    const { openActionDependencies } = await import('./commands/action-means.ts');
+    const { openActionDependencies } = await import('./commands/action-dependencies.ts');
     const openWatch = () => openDrillWatch({ ...flags, project });
     const { host = null, composeFile = null, cluster = null } = flags;
     return openActionDependencies({ host, env, project, cluster, composeFile, program, openWatch });
@@ -191,7 +191,7 @@ const restore = withCommandDependencies(async () => (await import('./commands/st
 
 /** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
 async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
-  const { watchOf } = await import('./commands/drill/ground.ts');
+  const { watchOf } = await import('./commands/drill/drill-context.ts');
   return watchOf(
     await loadMonitor({ ...flags, interval: Math.min(flags.interval, 500) }, { deadlineMs: 900, ignoresJournal: true }),
   );
@@ -200,7 +200,7 @@ async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
 async function heal(flags: Flags): Promise<number> {
   const means = async () => (await import('./commands/stack/healing.ts')).createHealDependencies(env);
   if (flags.deadMan !== undefined) {
-    const { runWatchdog } = await import('./drills/journal/dead-man.ts');
+    const { runWatchdog } = await import('./drills/journal/watchdog.ts');
     await runWatchdog({ ...JSON.parse(flags.deadMan), env, means });
     return exit.done;
   }
@@ -217,7 +217,7 @@ async function heal(flags: Flags): Promise<number> {
 
 async function findLeftoverFaults(flags: Flags, headless: boolean): Promise<readonly JournalEntry[]> {
   if (!hasJournalLeftovers(env)) return [];
-  const { healLeftoverFaults } = await import('./commands/drill/left-at-start.ts');
+  const { healLeftoverFaults } = await import('./commands/drill/leftover-faults.ts');
   return healLeftoverFaults(flags, env, headless, (line) => void process.stderr.write(`${line}\n`));
 }
 

@@ -108,7 +108,7 @@ test('the entry point statically imports no third-party library', () => {
 });
 
 test('the first frame loads only the entry points of the logs, detail and palette features', () => {
-  const { seen } = loadedWith('cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-means.ts');
+  const { seen } = loadedWith('cli.ts', 'ui/run.tsx', 'ui/App.tsx', 'commands/screen-dependencies.ts');
   const own = [...seen].filter((file) => /^(logs|ui\/(logs|detail|palette))\//.test(file));
   expect(own.sort()).toEqual([
     'logs/types.ts',
@@ -126,7 +126,7 @@ test('the first frame loads 227 files at most', () => {
     'cli.ts',
     'commands/hosts.ts',
     'commands/open-monitor.ts',
-    'commands/screen-means.ts',
+    'commands/screen-dependencies.ts',
     'ui/run.tsx',
     'ui/App.tsx',
     'drills/drills.ts',

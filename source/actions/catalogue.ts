@@ -1,7 +1,7 @@
 import type { Action } from '../systems/kit/types.ts';
 import { containerActions } from './container-actions.ts';
 import { recreateActions } from './container-recreate.ts';
-import { loadOperableSystems, sortDependentsFirst } from './operated.ts';
+import { loadOperableSystems, sortDependentsFirst } from './operable-systems.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { freezeActions } from './stack-freeze.ts';
 import { upDownActions } from './stack-up-down.ts';

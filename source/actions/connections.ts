@@ -3,7 +3,7 @@ import { narrowReportToCluster } from '../stack/clusters.ts';
 import type { Report } from '../stack/report.ts';
 import type { MemberConnections } from '../systems/kit/connection-parts.ts';
 import type { ConnectionString, Connections } from '../systems/kit/console-types.ts';
-import { loadOperableSystems, type OperableSystem, sortDependentsFirst } from './operated.ts';
+import { loadOperableSystems, type OperableSystem, sortDependentsFirst } from './operable-systems.ts';
 
 /**
  * Returns connection strings that let applications follow the leader across failovers: first those for this machine,

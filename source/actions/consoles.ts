@@ -7,7 +7,7 @@ import type { ConsoleEnd, ConsoleKind, Consoles, FoundConsole } from '../systems
 import type { Target } from '../systems/kit/types.ts';
 import { pollUntil } from '../systems/kit/until.ts';
 import { execArgv, shellCommand, shells } from './console-command.ts';
-import { loadOperableSystems } from './operated.ts';
+import { loadOperableSystems } from './operable-systems.ts';
 
 /** Dependencies of the consoles, connected when the first console is opened. */
 export type ConsoleDependencies = {

@@ -3,7 +3,7 @@ import { healthyTimeoutMs, waitUntilHealthy } from '../systems/kit/actions/healt
 import { containerRow, namesOf } from '../systems/kit/actions/targets.ts';
 import { previewOf } from '../systems/kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../systems/kit/types.ts';
-import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-away.ts';
+import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 
 const base = { scope: 'container', system: null, many: true, ask: null } as const;
 

@@ -3,7 +3,7 @@ import type { MemberOutage } from '../systems/kit/actions/operations.ts';
 import { memberOfTarget, respondingMembers } from '../systems/kit/actions/targets.ts';
 import { cancelChoice } from '../systems/kit/preview.ts';
 import type { ActionChoice, ActionPreview, StackState, Target } from '../systems/kit/types.ts';
-import type { OperableSystem } from './operated.ts';
+import type { OperableSystem } from './operable-systems.ts';
 
 /** Describes the impact of taking the targets down (affected members, downtime) and the choices offered to the user. */
 export function describeOutageEffects(

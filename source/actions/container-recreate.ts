@@ -4,7 +4,7 @@ import { withReplicaNames } from '../engine/replicas.ts';
 import { containerRow } from '../systems/kit/actions/targets.ts';
 import type { Action, ActionContext, ActionPreview, StackState, Target } from '../systems/kit/types.ts';
 import { requireContainerState, targetContainerName } from './container-actions.ts';
-import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-away.ts';
+import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
 const importComposeRunner = () => import('../systems/kit/actions/by-compose.ts');
@@ -59,7 +59,7 @@ const isRunning = (target: Target, seen: StackState): boolean =>
 
 async function previewWithDataLoss(operation: ContainerOperation, given: ActionContext): Promise<ActionPreview> {
   const [{ servicesWithoutDataVolume, withDataLossWarning, withWarning }, preview, all] = await Promise.all([
-    import('./data-inside.ts'),
+    import('./data-loss.ts'),
     previewContainerOperation(operation, given),
     given.means.containers(),
   ]);

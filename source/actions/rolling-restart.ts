@@ -12,8 +12,8 @@ import type {
   Target,
 } from '../systems/kit/types.ts';
 import { restartOperation } from './container-actions.ts';
-import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-away.ts';
-import type { OperableSystem } from './operated.ts';
+import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
+import type { OperableSystem } from './operable-systems.ts';
 
 /** Restarts whole containers, as users expect: this covers both Patroni and its PostgreSQL, with any image. */
 const rollingOperation: ContainerOperation = { ...restartOperation, always: true };

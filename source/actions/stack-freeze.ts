@@ -4,8 +4,8 @@ import type { ContainerRow } from '../stack/report.ts';
 import { systemNames } from '../systems/by-system.ts';
 import { previewOf } from '../systems/kit/preview.ts';
 import type { Action, ActionContext, ActionPreview, ActionRunContext, StackState } from '../systems/kit/types.ts';
-import { loadOperableSystems } from './operated.ts';
-import { waitForStackHealthy } from './stack-well.ts';
+import { loadOperableSystems } from './operable-systems.ts';
+import { waitForStackHealthy } from './stack-healthy.ts';
 
 /** Pause order: clients before servers, Sentinels before Redis (to avoid a failover), and etcd after Patroni. */
 const order: readonly ContainerRow['role'][] = [null, 'backend', ...systemNames.toReversed()];

@@ -13,7 +13,7 @@ import type {
   StackState,
 } from '../systems/kit/types.ts';
 import { coreServicesOf, nonCoreContainers } from './stack-core.ts';
-import { waitForStackHealthy } from './stack-well.ts';
+import { waitForStackHealthy } from './stack-healthy.ts';
 
 const downArgs = ['down', '--remove-orphans'] as const;
 
@@ -80,7 +80,7 @@ async function observeTeardownCommands({
 }
 
 async function previewDown({ seen, means }: ActionContext): Promise<ActionPreview> {
-  const { servicesWithoutDataVolume, withDataLossWarning } = await import('./data-inside.ts');
+  const { servicesWithoutDataVolume, withDataLossWarning } = await import('./data-loss.ts');
   const { project } = await means.compose();
   const lost = servicesWithoutDataVolume(await means.containers());
   const count = seen.report.containers.filter(({ state }) => state !== 'missing').length;

@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { StackError, toProblem } from '../base/errors.ts';
-import { startWatchdog } from '../drills/journal/dead-man.ts';
 import { type HealOptions, healJournals, isLeftBehind } from '../drills/journal/heal.ts';
 import { isOnEngine, openJournal } from '../drills/journal/journal.ts';
 import { type FileLock, lockHolderOf, tryLock } from '../drills/journal/lock.ts';
 import { thisProcess } from '../drills/journal/owner.ts';
+import { startWatchdog } from '../drills/journal/watchdog.ts';
 import { stackDir, withStateDir } from '../engine/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';

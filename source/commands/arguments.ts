@@ -8,7 +8,7 @@ import { flagSpecOf, flagText, kebab } from './flag-line.ts';
 import { flagTable, receiverKinds, terminalNotificationKinds } from './flag-table.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
 import { commandHelp, helpText } from './help.ts';
-import { checkLogFlags } from './logs/logs-words.ts';
+import { checkLogFlags } from './logs/logs-flags.ts';
 
 /** The parsed and validated command line. */
 export type Arguments = {

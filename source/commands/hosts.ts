@@ -9,8 +9,8 @@ import {
   splitHosts,
   startupEnvVars,
 } from '../engine/address.ts';
+import { engineSearchContext } from '../engine/search-context.ts';
 import { engineVariable } from '../engine/state-dir.ts';
-import { engineSearchContext } from '../engine/surroundings.ts';
 import type { Flags } from './flags.ts';
 
 /** These commands use Compose, which works on a single engine. */
@@ -48,7 +48,7 @@ export async function withHosts(
   const remote = endpoints.filter(({ address }) => address.startsWith('ssh://'));
   env[startupEnvVars.farEngine] = remote[0] === endpoints[0] ? (remote[0]?.address ?? '') : '';
   if (isLive && remote.length > 0 && process.stdin.isTTY) {
-    const { getSshConnection } = await import('../engine/ssh/line.ts');
+    const { getSshConnection } = await import('../engine/ssh/connection.ts');
     // Log in one host at a time, so that ssh prompts do not interleave.
     for (const { address } of remote) {
       if (command === null && process.stdout.isTTY) announceLoginAndPreload(address, loadScreen);

@@ -64,7 +64,7 @@ export function openMonitor({
   });
   // Loaded in the background, so that it does not delay the first frame.
   if (whole) {
-    void import('./drill/hear-drills.ts').then(({ trackDrillsOnTimeline }) => {
+    void import('./drill/track-drills.ts').then(({ trackDrillsOnTimeline }) => {
       whoDid = trackDrillsOnTimeline({ env, monitor, project: flags.project ?? null });
     });
   }

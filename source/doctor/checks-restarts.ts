@@ -2,7 +2,7 @@ import { clip, plural } from '../base/format.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { Check, CheckProblem } from '../systems/kit/check.ts';
-import { isCrashLooping } from '../systems/kit/facts-lines.ts';
+import { isCrashLooping } from '../systems/kit/facts-logs.ts';
 import { findRestartCause } from '../systems/kit/restart-causes.ts';
 import type { DoctorFacts } from './facts-types.ts';
 

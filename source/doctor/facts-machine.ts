@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { readTextOrNull } from '../engine/surroundings.ts';
+import { readTextOrNull } from '../engine/search-context.ts';
 import type { MachineFacts } from './facts-types.ts';
 
 /** Reads this machine's memory and inotify limits. Tests can point `root` at a fake file system. Never throws. */

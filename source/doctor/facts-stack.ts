@@ -1,8 +1,8 @@
 import { list } from '../base/format.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { readLastLines } from '../systems/kit/facts-lines.ts';
-import { createReadFailures } from '../systems/kit/facts-unread.ts';
+import { readLastLines } from '../systems/kit/facts-logs.ts';
+import { createReadFailures } from '../systems/kit/read-failures.ts';
 import type { ExaminedMember, System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import type { DoctorFacts, MemberFactsBySystem } from './facts-types.ts';

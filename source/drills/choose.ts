@@ -3,7 +3,7 @@ import { isNetworkFault } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, StackState } from '../systems/kit/drills/types.ts';
 import { systems } from '../systems/systems.ts';
 import { buildExpectation, drillCatalogue } from './catalogue.ts';
-import { hostPartitionDrills, isCrossHostMemberPartition } from './host-cut.ts';
+import { hostPartitionDrills, isCrossHostMemberPartition } from './host-partition.ts';
 import { measuredSystemOf, membersOf } from './measured.ts';
 import { findRequestFault } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';

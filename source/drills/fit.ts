@@ -1,6 +1,6 @@
 import type { Drill, DrillFacts, Expectation, MeasuredSystem, StackState } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './breakables.ts';
-import { hostPartitionDrills } from './host-cut.ts';
+import { hostPartitionDrills } from './host-partition.ts';
 import { backendSystemOf, measuredSystems, membersOf } from './measured.ts';
 import { withLongerTarget } from './report/expectations.ts';
 

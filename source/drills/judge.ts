@@ -1,6 +1,6 @@
 import { count, plural } from '../base/format.ts';
 import type { DrillVerdict, Expectation, SystemResult } from '../systems/kit/drills/types.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './words.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './format-durations.ts';
 
 /** A system's measurements and the expectation that they are judged against. */
 export type Measurement = Pick<

@@ -1,7 +1,7 @@
 import { countdown } from '../base/countdown.ts';
 import type { LedgerConnection, LedgerStore, WriteOutcome } from '../systems/kit/drills/ledger-store.ts';
 import { messageOf } from '../systems/kit/failures.ts';
-import type { AttemptLog, MutableAttempt } from './ledger-notes.ts';
+import type { AttemptLog, MutableAttempt } from './ledger-attempts.ts';
 
 /** The write interval after so many consecutive timeouts that the server might run out of processes. */
 const backoffIntervalMs = { primary: 2000, old: 5000 };

@@ -1,6 +1,6 @@
 import type { LedgerStore } from '../systems/kit/drills/ledger-store.ts';
 import type { Ledger, LedgerOptions } from '../systems/kit/drills/types.ts';
-import { createAttemptLog } from './ledger-notes.ts';
+import { createAttemptLog } from './ledger-attempts.ts';
 import { openLedgerWriter } from './ledger-writer.ts';
 
 /** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */

@@ -5,7 +5,7 @@ import { makesUnavailable } from '../systems/kit/drills/fault-kinds.ts';
 import type { Drill, DrillFacts, DrillPlan, StackState } from '../systems/kit/drills/types.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './breakables.ts';
-import { isCrossHostMemberPartition } from './host-cut.ts';
+import { isCrossHostMemberPartition } from './host-partition.ts';
 import { membersOf, systemReportOf, systemsNeededForFailover } from './measured.ts';
 import { findRequestFault } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';

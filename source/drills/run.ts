@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { App } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
-import { latencyMultiplier } from '../base/patience.ts';
+import { latencyMultiplier } from '../base/timeout-multiplier.ts';
 import { stackDir, withStateDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
 import { watchdogDelayMs } from '../systems/kit/drills/durations.ts';
@@ -15,12 +15,12 @@ import type {
   LedgerOptions,
   StackState,
 } from '../systems/kit/drills/types.ts';
-import { withRemedies } from './app/cures.ts';
 import { probeApp, waitForAppRecovery } from './app/probe.ts';
+import { withRemedies } from './app/remedies.ts';
 import { withStrandedClients } from './app/stranded.ts';
 import { readPreInjectionFacts } from './facts.ts';
-import { injectFaults } from './faults/breaking.ts';
 import { changesNetwork } from './faults/fault-network.ts';
+import { injectFaults } from './faults/inject-faults.ts';
 import type { Journal } from './journal/journal.ts';
 import { cleanLedgers, journalLedgerCleanup } from './journal/ledger-cleanup.ts';
 import { tryLock } from './journal/lock.ts';

@@ -7,8 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import Docker from 'dockerode';
 import { type EngineCandidate, engineHostOf } from './address.ts';
-import type { SshConnection } from './ssh/line.ts';
-import { readTextOrNull } from './surroundings.ts';
+import { readTextOrNull } from './search-context.ts';
+import type { SshConnection } from './ssh/connection.ts';
 
 /** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */
 export function createDockerClient({ address, certificates }: EngineCandidate, tunnel: SshConnection | null): Docker {

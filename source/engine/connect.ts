@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { StackError } from '../base/errors.ts';
-import { recordRoundTrip } from '../base/patience.ts';
+import { recordRoundTrip } from '../base/timeout-multiplier.ts';
 import { type EngineCandidate, engineCandidates, membersFilePathOf, splitHosts } from './address.ts';
 import { clientEnvironment, createDockerClient } from './client.ts';
 import { dockerEngine, toVersion } from './docker.ts';
 import { type EngineInfoResponse, locateEngine } from './machine.ts';
 import { getBytes, getJson } from './request.ts';
-import { engineSearchContext } from './surroundings.ts';
+import { engineSearchContext } from './search-context.ts';
 import type { Engine } from './types.ts';
 
 type Options = { readonly host: string | null; readonly env: Readonly<Record<string, string | undefined>> };
@@ -65,7 +65,9 @@ async function connect(candidate: EngineCandidate, env: Options['env']): Promise
   if (address.startsWith('unix://') && !existsSync(address.slice('unix://'.length))) {
     throw new StackError('no-engine', 'no such socket');
   }
-  const line = address.startsWith('ssh://') ? (await import('./ssh/line.ts')).getSshConnection(address, env) : null;
+  const line = address.startsWith('ssh://')
+    ? (await import('./ssh/connection.ts')).getSshConnection(address, env)
+    : null;
   const ssh = line && { line, far: (await line.open()).far };
   const docker = createDockerClient(candidate, line);
   const requestedAt = performance.now();

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
 import type Docker from 'dockerode';
 import { type ProblemKind, StackError } from '../base/errors.ts';
-import { recordRoundTrip } from '../base/patience.ts';
+import { recordRoundTrip } from '../base/timeout-multiplier.ts';
 import { dockerControl } from './control.ts';
 import { demuxExecStream } from './demux.ts';
 import { type RawInspect, toDetails } from './details.ts';

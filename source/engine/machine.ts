@@ -5,9 +5,9 @@ import type Docker from 'dockerode';
 import { sanitizeLine } from '../base/format.ts';
 import { engineHostOf } from './address.ts';
 import { getJson, isNotFound } from './request.ts';
-import type { RemoteHostInfo } from './ssh/far-side.ts';
-import type { SshConnection } from './ssh/line.ts';
-import { readTextOrNull } from './surroundings.ts';
+import { readTextOrNull } from './search-context.ts';
+import type { SshConnection } from './ssh/connection.ts';
+import type { RemoteHostInfo } from './ssh/remote-host.ts';
 import type { Endpoint } from './types.ts';
 
 /** The machine that an engine runs on. */

@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream';
 import type Docker from 'dockerode';
 import { countdown } from '../base/countdown.ts';
 import { StackError } from '../base/errors.ts';
-import { timeoutMultiplier } from '../base/patience.ts';
+import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 
 /** An engine API request. `what` names it in messages, such as `list containers`. */
 type Call = {

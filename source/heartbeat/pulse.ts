@@ -1,4 +1,4 @@
-import { timeoutMultiplier } from '../base/patience.ts';
+import { timeoutMultiplier } from '../base/timeout-multiplier.ts';
 import type { Access } from '../engine/types.ts';
 import { withMemberTimeout } from '../systems/kit/deadline.ts';
 import { messageOf } from '../systems/kit/failures.ts';

@@ -1,5 +1,5 @@
 import type { EngineMessageCallback } from './frames.ts';
-import { createTimestampReader } from './stamp.ts';
+import { createTimestampReader } from './timestamp.ts';
 
 /** Docker splits longer lines into parts of this many bytes (moby daemon/logger/copier.go, defaultBufSize). */
 export const dockerPartBytes = 16 * 1024;

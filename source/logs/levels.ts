@@ -1,5 +1,5 @@
+import { forEachJsonPair, jsonValueText } from './scan-json.ts';
 import type { LogLevel } from './types.ts';
-import { forEachJsonPair, jsonValueText } from './understand-json.ts';
 
 /** Lowercase level names used by known systems and libraries. PostgreSQL's LOG needs no action, so it maps to info. */
 const levelsByName = new Map<string, LogLevel>([

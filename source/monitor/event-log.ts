@@ -1,7 +1,7 @@
 import type { EventInput, Fact, StackEvent } from '../base/events.ts';
 import { type Incident, updateIncidents } from '../stack/incidents.ts';
+import { dedupeLateEvents } from './late-events.ts';
 import { toHistoricalEvents } from './recall.ts';
-import { dedupeLateEvents } from './unheard.ts';
 
 /** Returns when the latest state of a source was requested, in epoch ms. */
 export type RequestTimeLookup = (source: StackEvent['source']) => number;

@@ -7,7 +7,7 @@ import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { TunnelProblemCheck } from './members/cut-off.ts';
+import type { TunnelProblemCheck } from './members/tunnel-problem.ts';
 
 export type HeartbeatOptions = {
   /** Loads the heartbeat writer once there is a member to write to. null: write only when `sendTestWrite` is called. */

@@ -1,7 +1,7 @@
 import type { Report } from '../stack/report.ts';
-import { forEachMetricRow, type MetricKind, metricKinds, trackedMetrics } from './figures.ts';
 import { createMetricSeries, createTimeGrid, type MetricSeries, seriesByteSize } from './history-rings.ts';
 import { createHistoryView } from './history-view.ts';
+import { forEachMetricRow, type MetricKind, metricKinds, trackedMetrics } from './tracked-metrics.ts';
 import type { MetricHistory } from './types.ts';
 
 const tierOf = { 1: 0, 10: 1, 60: 2 } as const;

@@ -13,10 +13,14 @@ import { describeStrandedClients, strandedKey } from '../stack/stranded.ts';
 import { systemNames } from '../systems/by-system.ts';
 import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
-import type { ClientLookupContext, createStrandedClientFinder, LeaderChange } from './clients/holding.ts';
 import type { createSightings } from './clients/sightings.ts';
+import type {
+  ClientLookupContext,
+  createStrandedClientFinder,
+  LeaderChange,
+} from './clients/stranded-client-finder.ts';
+import { createDeferredCall } from './deferred-call.ts';
 import type { watchEngine } from './engine-watch.ts';
-import { createDeferredCall } from './later.ts';
 
 /** Time allowed for a client to find the new leader: a connect_timeout of 2 s on the old one, plus a margin. */
 const graceMs = 2_100;
@@ -100,7 +104,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   function enqueue(work: (finder: StrandedClientFinder, context: ClientLookupContext) => Promise<void>): void {
     sampling = sampling
       .then(async () => {
-        loadedFinder ??= (await import('./clients/holding.ts')).createStrandedClientFinder();
+        loadedFinder ??= (await import('./clients/stranded-client-finder.ts')).createStrandedClientFinder();
         const { engine, details = [], view, snapshot, discovered } = getState();
         if (view === undefined) return; // the monitor has stopped
         rapidMs = null;

@@ -1,7 +1,7 @@
 import type { StackEvent } from '../base/events.ts';
 import { report as assess } from '../stack/assess.ts';
 import { type Incident, incidentsOf } from '../stack/incidents.ts';
-import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './moments.ts';
+import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
 import type { MonitorStore, SnapshotHistory, StackView, TimeTravel } from './types.ts';
 
 /**

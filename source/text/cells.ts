@@ -4,7 +4,7 @@ import { width } from '../base/format.ts';
 const narrow = /^[ -~]*$/;
 
 /**
- * Fits sanitized text (see logs/harmless.ts), from index `from`, into `columns`. Returns the end index and the columns
+ * Fits sanitized text (see logs/sanitize.ts), from index `from`, into `columns`. Returns the end index and the columns
  * used, which is one fewer if a double-width character does not fit. Takes time proportional to `columns`.
  */
 export function fitToColumns(

@@ -9,10 +9,10 @@ import { withNote } from './connections/state-connections.ts';
 import { Rows } from './frame/Rows.tsx';
 import { useMouse } from './frame/use-mouse.ts';
 import { type ScreenProps, useScreen } from './frame/use-screen.ts';
+import { createInputQueue } from './input-queue.ts';
 import type { Mouse } from './mouse.ts';
 import { insertText, reduce } from './state.ts';
 import { isIntentEnabled, scopesOf } from './state-keys.ts';
-import { createInputQueue } from './turns.ts';
 
 type AppProps = ScreenProps & {
   /** null leaves mouse handling to the terminal. */

@@ -1,11 +1,11 @@
 import type { Intent, KeyScope } from '../keys/types.ts';
 import type { Monitor, StackView } from '../monitor/types.ts';
-import type { TerminalHandover } from './connections/lend-terminal.ts';
+import type { TerminalHandover } from './connections/terminal-handover.ts';
+import type { UiDependencies } from './dependencies.ts';
 import type { LazyUiParts, ScreenModel } from './frame/screen.ts';
 import type { Clock } from './frame/use-view.ts';
 import type { Layer, ScreenLayout, UiState } from './layers.ts';
-import type { UiDependencies } from './means.ts';
-import type { FramePacer } from './terminal/pace.ts';
+import type { FramePacer } from './terminal/frame-pacer.ts';
 
 /** A self-contained part of the UI, with its own keys and side effects. */
 export type Feature = {

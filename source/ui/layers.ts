@@ -5,8 +5,8 @@ import type { PaneId } from '../systems/kit/pane.ts';
 import type { SessionView } from '../systems/kit/sessions.ts';
 import type { Sort, Sortable } from '../text/table.ts';
 import type { ActionLayer, ActionOffer } from './actions/action-types.ts';
+import { availableKeysFor, noUiDependencies } from './dependencies.ts';
 import type { LogDisplayOptions, LogLayer, LogLayout } from './logs/log-types.ts';
-import { availableKeysFor, noUiDependencies } from './means.ts';
 import type { SessionDetailLayer, SessionListLayer } from './sessions/feature.ts';
 
 /** A screen, menu or dialog stacked above the overview. The last layer is on top and receives the keys. */

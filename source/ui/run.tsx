@@ -1,12 +1,12 @@
 import type { Monitor } from '../monitor/types.ts';
 import { themeFor } from '../text/theme.ts';
 import { actionExitMessage, runningActionReason } from './actions/state-actions.ts';
+import { noUiDependencies, type UiDependencies } from './dependencies.ts';
 import { isDrillRunning } from './drills/state-drills.ts';
 import { type Clock, systemClock } from './frame/use-view.ts';
-import { noUiDependencies, type UiDependencies } from './means.ts';
 import { createMouse } from './mouse.ts';
+import { createFramePacer } from './terminal/frame-pacer.ts';
 import type { NotificationMethod } from './terminal/notices.ts';
-import { createFramePacer } from './terminal/pace.ts';
 import { guardTerminal, hangupExit } from './terminal/terminal.ts';
 
 export type ScreenOptions = {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { connectionStrings, createConnections } from '../../source/actions/connections.ts';
-import { loadOperableSystems } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
 import type { Access, ContainerDetails } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import { discover } from '../../source/systems/find/discovery.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { execArgv, shellCommand } from '../../source/actions/console-command.ts';
-import { loadOperableSystems } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { Access, Endpoint } from '../../source/engine/types.ts';
 import type { ConsoleCommand, ConsoleContext } from '../../source/systems/kit/actions/console.ts';

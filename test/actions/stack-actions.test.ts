@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadOperableSystems } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
 import { rollingRestart } from '../../source/actions/rolling-restart.ts';
 import { freezeActions } from '../../source/actions/stack-freeze.ts';
 import { upDownActions } from '../../source/actions/stack-up-down.ts';

@@ -1,12 +1,12 @@
 import { beforeAll, expect, test } from 'vitest';
 import { connectionStrings } from '../../source/actions/connections.ts';
-import { loadOperableSystems } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { Access } from '../../source/engine/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import { parseHaproxy } from '../../source/systems/haproxy/configuration.ts';
 import type { ConnectionString } from '../../source/systems/kit/console-types.ts';
-import { postgresClientRemedies } from '../../source/systems/patroni/clients/cures.ts';
+import { postgresClientRemedies } from '../../source/systems/patroni/clients/remedies.ts';
 import { containerWith } from '../engine/containers.ts';
 import { postgresPassword } from '../helpers/postgres-server.ts';
 import { freePort } from '../helpers/programs.ts';

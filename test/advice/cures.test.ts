@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withRemedies } from '../../source/drills/app/cures.ts';
+import { withRemedies } from '../../source/drills/app/remedies.ts';
 import { patroniLeaderKill } from '../helpers/drill-reports.ts';
 
 async function adviceFor(...clients: readonly string[]): Promise<string> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loadMultiplierFor, machine, timeoutMultiplier } from '../../source/base/patience.ts';
+import { loadMultiplierFor, machine, timeoutMultiplier } from '../../source/base/timeout-multiplier.ts';
 
 test('the timeout multiplier grows with the load per core, up to a limit', () => {
   expect(loadMultiplierFor(2, 2)).toBe(1);

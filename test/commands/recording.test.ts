@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { CommandDependencies } from '../../source/commands/command-means.ts';
+import type { CommandDependencies } from '../../source/commands/command-dependencies.ts';
 import { record } from '../../source/commands/recording/record.ts';
 import { parseAt } from '../../source/commands/recording/recording-at.ts';
 import { printRecordedStatus } from '../../source/commands/recording/recording-status.ts';

@@ -5,8 +5,8 @@ import { readDoctorFacts } from '../../source/doctor/doctor-facts.ts';
 import { toDetails } from '../../source/engine/details.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { parseEtcdMetrics } from '../../source/systems/etcd/doctor/examine.ts';
-import { readLastLines } from '../../source/systems/kit/facts-lines.ts';
-import { createReadFailures } from '../../source/systems/kit/facts-unread.ts';
+import { readLastLines } from '../../source/systems/kit/facts-logs.ts';
+import { createReadFailures } from '../../source/systems/kit/read-failures.ts';
 import { noControl } from '../helpers/fake-control.ts';
 import { fakeEngine } from '../helpers/fake-engine.ts';
 

@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { clientEnvironment } from '../../source/engine/client.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
-import { parseRemoteHostInfo } from '../../source/engine/ssh/far-side.ts';
+import { parseRemoteHostInfo } from '../../source/engine/ssh/remote-host.ts';
 import type { Engine } from '../../source/engine/types.ts';
 import { httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 

@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { isSameUser } from '../../source/engine/listeners/same-user.ts';
-import { getSshConnection } from '../../source/engine/ssh/line.ts';
+import { getSshConnection } from '../../source/engine/ssh/connection.ts';
 import { tunnelTo } from '../../source/engine/tunnel.ts';
 import type { ContainerDetails, Engine } from '../../source/engine/types.ts';
 import { endpointOf } from '../../source/systems/find/endpoints.ts';

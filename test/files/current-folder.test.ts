@@ -7,7 +7,7 @@ import { buildProjectFile } from '../../source/commands/stack/init.ts';
 import { composeDir } from '../../source/engine/compose/compose-dir.ts';
 import { readShippedSettings } from '../../source/engine/compose/shipped-settings.ts';
 import type { ContainerDetails } from '../../source/engine/types.ts';
-import { loadProjectConfig } from '../../source/systems/find/said.ts';
+import { loadProjectConfig } from '../../source/systems/find/project-config.ts';
 import { survey } from '../../source/systems/find/survey.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 

@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { createActions } from '../../source/actions/actions.ts';
 import { loadActionCatalogue } from '../../source/actions/catalogue.ts';
-import { loadOperableSystems } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
 import { profileActions } from '../../source/actions/profile/actions.ts';
 import { planProfile } from '../../source/actions/profile/plan.ts';
 import { doctorText } from '../../source/commands/doctor/doctor-text.ts';

@@ -1,4 +1,4 @@
-import { machine } from '../../source/base/patience.ts';
+import { machine } from '../../source/base/timeout-multiplier.ts';
 
 // Timeouts must not depend on the load from other processes that run alongside the tests.
 machine.running = () => 1;

@@ -1,6 +1,6 @@
 import type { Snapshot } from '../../source/stack/snapshot.ts';
-import type { HaproxyRoute, HaproxyServer } from '../../source/systems/haproxy/claim.ts';
-import type { PgbouncerDatabase, PgbouncerStatus } from '../../source/systems/pgbouncer/claim.ts';
+import type { HaproxyRoute, HaproxyServer } from '../../source/systems/haproxy/parse-stats.ts';
+import type { PgbouncerDatabase, PgbouncerStatus } from '../../source/systems/pgbouncer/parse-status.ts';
 import { now } from './snapshots.ts';
 
 type Member<Kind extends 'haproxy' | 'pgbouncer'> = NonNullable<Snapshot[Kind]>[number];

@@ -1,5 +1,5 @@
-import { openActionDependencies } from '../../source/commands/action-means.ts';
-import { watchOf } from '../../source/commands/drill/ground.ts';
+import { openActionDependencies } from '../../source/commands/action-dependencies.ts';
+import { watchOf } from '../../source/commands/drill/drill-context.ts';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { createMonitor } from '../../source/monitor/monitor.ts';
 import { openProbe } from '../../source/monitor/probes.ts';

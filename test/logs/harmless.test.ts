@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { sanitizeForTerminal, toSanitizedPieces } from '../../source/logs/harmless.ts';
+import { sanitizeForTerminal, toSanitizedPieces } from '../../source/logs/sanitize.ts';
 import { widthOf } from '../../source/text/text.ts';
 
 test.each([

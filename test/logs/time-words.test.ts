@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseTimeInput } from '../../source/logs/time-words.ts';
+import { parseTimeInput } from '../../source/logs/time-input.ts';
 
 process.env.TZ = 'UTC';
 const now = Date.parse('2026-11-23T21:04:11.500Z');

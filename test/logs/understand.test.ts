@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseLogLine } from '../../source/logs/understand.ts';
+import { parseLogLine } from '../../source/logs/parse-line.ts';
 import { loadStampedLines } from './entries-fixture.ts';
 
 test('a JSON line is parsed into its message and fields, without time, level and caller', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { EventInput } from '../../source/base/events.ts';
-import { requestTimesOf } from '../../source/monitor/asked.ts';
 import { createEventLog } from '../../source/monitor/event-log.ts';
+import { requestTimesOf } from '../../source/monitor/request-times.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 const leader = (value: string | null): EventInput => ({

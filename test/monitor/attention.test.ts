@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test, vi } from 'vitest';
-import { createAdaptivePolling, reportFingerprint } from '../../source/monitor/attention.ts';
-import { createPollScheduler } from '../../source/monitor/rhythm.ts';
+import { createAdaptivePolling, reportFingerprint } from '../../source/monitor/adaptive-polling.ts';
+import { createPollScheduler } from '../../source/monitor/poll-scheduler.ts';
 import { report } from '../../source/stack/assess.ts';
 import * as h from '../helpers/snapshots.ts';
 

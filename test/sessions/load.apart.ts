@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { findSessionBlockers } from '../../source/systems/patroni/ask/postgres-held.ts';
+import { findSessionBlockers } from '../../source/systems/patroni/ask/postgres-blockers.ts';
 import { statusQuery } from '../../source/systems/patroni/ask/postgres-query.ts';
 import { cpuMeter } from '../bench/processes.ts';
 import { quantile } from '../bench/quantile.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { connectionStrings } from '../../source/actions/connections.ts';
-import { loadOperableSystems } from '../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../source/actions/operable-systems.ts';
 import { report } from '../../source/stack/assess.ts';
 import { ambiguousClusterMessage, narrowSnapshotToCluster } from '../../source/stack/clusters.ts';
 import { eventsBetween } from '../../source/stack/differences.ts';

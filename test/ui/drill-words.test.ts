@@ -7,7 +7,7 @@ import {
   summarizeFaults,
   toleranceSentences,
   toleranceText,
-} from '../../source/ui/drills/drill-words.ts';
+} from '../../source/ui/drills/drill-text.ts';
 import { cascade, plan, quorumLoss, target } from '../screens/fake-drills.ts';
 
 test('every fault is described in a sentence that names the member and its container', () => {

@@ -1,8 +1,8 @@
 import { bytes, list } from '../../base/format.ts';
 import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { roleOf } from '../../systems/find/survey.ts';
-import type { MemberCountChange, PlannedSwitchover } from '../../systems/kit/actions/leaving.ts';
-import { type OperableSystem, sortDependentsFirst } from '../operated.ts';
+import type { MemberCountChange, PlannedSwitchover } from '../../systems/kit/actions/scale-down.ts';
+import { type OperableSystem, sortDependentsFirst } from '../operable-systems.ts';
 import type { ProfileFacts } from './facts.ts';
 import type { DepartingContainer } from './leave-remove.ts';
 

@@ -9,7 +9,7 @@ import type { Access, ContainerDetails } from '../../engine/types.ts';
 import { recognise } from '../../systems/find/recognise.ts';
 import type { Fields } from '../../systems/kit/fields.ts';
 import type { ActionDependencies, ComposeDependencies, StackState } from '../../systems/kit/types.ts';
-import { loadOperableSystems, type OperableSystem } from '../operated.ts';
+import { loadOperableSystems, type OperableSystem } from '../operable-systems.ts';
 import { type KnownMemory, readKnownMemory } from './memory.ts';
 
 /** An existing container of the project, with the Compose service that it belongs to. */

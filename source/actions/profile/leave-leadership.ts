@@ -1,10 +1,10 @@
 import { StackError } from '../../base/errors.ts';
-import { withTemporaryChanges } from '../../systems/kit/actions/for-a-while.ts';
 import { takeoverTimeoutMs } from '../../systems/kit/actions/hand-over.ts';
-import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/actions/leaving.ts';
+import type { PlannedSwitchover, PreparedSwitchover } from '../../systems/kit/actions/scale-down.ts';
 import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
+import { withTemporaryChanges } from '../../systems/kit/actions/temporary-changes.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
-import { loadOperableSystems } from '../operated.ts';
+import { loadOperableSystems } from '../operable-systems.ts';
 import { type LeadershipMoves, planLeadershipMoves } from './leave-moves.ts';
 
 export type LeadershipMoveContext = {

@@ -1,7 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { PlannedSwitchover, ScaleDownContext } from '../../systems/kit/actions/leaving.ts';
+import type { PlannedSwitchover, ScaleDownContext } from '../../systems/kit/actions/scale-down.ts';
 import type { StackState } from '../../systems/kit/types.ts';
-import { type OperableSystem, sortDependentsFirst } from '../operated.ts';
+import { type OperableSystem, sortDependentsFirst } from '../operable-systems.ts';
 import type { LiveSystemSettings } from './facts.ts';
 
 /** `missing` holds messages that explain why members cannot be removed. */

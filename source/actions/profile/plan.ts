@@ -3,7 +3,7 @@ import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { rosterOf } from '../../engine/compose/compose-roster.ts';
 import type { RowReading } from '../../stack/report.ts';
 import { roleOf } from '../../systems/find/survey.ts';
-import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/leaving.ts';
+import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import { containerRow, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';

@@ -1,11 +1,11 @@
 import { StackError } from '../../base/errors.ts';
 import { servicesOf } from '../../engine/compose/compose-file.ts';
 import { startContainers } from '../../engine/compose/compose-start.ts';
-import type { ProfileStep } from '../../systems/kit/actions/leaving.ts';
+import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 import { undoLeftoverChanges } from '../../systems/kit/actions/settle-first.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import type { ActionDependencies, StackState } from '../../systems/kit/types.ts';
-import { loadOperableSystems, type OperableSystem } from '../operated.ts';
+import { loadOperableSystems, type OperableSystem } from '../operable-systems.ts';
 import { moveLeadership } from './leave-leadership.ts';
 import { removeServices } from './leave-remove.ts';
 import { saveMemoryUsage } from './memory.ts';

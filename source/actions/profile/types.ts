@@ -1,5 +1,5 @@
 import type { SystemName } from '../../base/topology.ts';
-import type { ProfileStep } from '../../systems/kit/actions/leaving.ts';
+import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 
 export type ProfilePlan = {
   /** The current profile, inferred from the containers; null if there are none or no profile matches. */

@@ -1,4 +1,4 @@
-import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-words.ts';
+import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
 import { type Colour, hangingIndent, joinBlocks, paint, type TextOptions, wrap } from '../../text/plain-table.ts';
 

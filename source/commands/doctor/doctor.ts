@@ -1,6 +1,6 @@
-import type { CommandDependencies } from '../command-means.ts';
-import { runDoctorChecks } from './doctor-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { doctorText } from './doctor-text.ts';
+import { runDoctorChecks } from './run-checks.ts';
 
 /** 69 is EX_UNAVAILABLE from sysexits.h. */
 const exit = { none: 0, findings: 1, noEngine: 69 } as const;

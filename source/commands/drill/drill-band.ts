@@ -1,4 +1,4 @@
-import { formatPredictedRange } from '../../drills/words.ts';
+import { formatPredictedRange } from '../../drills/format-durations.ts';
 import type { SystemResult } from '../../systems/kit/drills/types.ts';
 import { type Colour, paint, type TextOptions } from '../../text/plain-table.ts';
 

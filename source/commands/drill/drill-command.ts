@@ -4,14 +4,14 @@ import { StackError } from '../../base/errors.ts';
 import { holdYoungGeneration } from '../../base/young-generation.ts';
 import type { DrillFile } from '../../drills/file/open.ts';
 import { after } from '../after.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { drillList, runDrills } from './drill.ts';
 import { createTerminalPrompt } from './drill-confirm.ts';
+import { openDrillContext } from './drill-context.ts';
 import { printDrillHistory } from './drill-history.ts';
 import { type DrillRunResults, drillExit, printDrillResults } from './drill-results.ts';
-import { openDrillContext } from './ground.ts';
 
 /** `paws-top drill`: lists drills, prints past results, or runs drills, opening and closing their dependencies. */
 export async function drillCommand(options: CommandDependencies): Promise<number> {

@@ -1,5 +1,5 @@
+import { formatPredictedRange, formatTimeLimit } from '../../drills/format-durations.ts';
 import { measuredSystems } from '../../drills/measured.ts';
-import { formatPredictedRange, formatTimeLimit } from '../../drills/words.ts';
 import { faultName } from '../../systems/kit/drills/fault-kinds.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 

@@ -1,8 +1,8 @@
 import * as format from '../../base/format.ts';
 import { formatAppRecovery, isFailing } from '../../drills/app/judge.ts';
+import { formatDrillDuration, median } from '../../drills/format-durations.ts';
 import { drillMetricLabels, type RepeatedDrillResult, worstVerdict } from '../../drills/repeat.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
-import { formatDrillDuration, median } from '../../drills/words.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { type Colour, cell, heading, joinBlocks, rightCell, type TextOptions, table } from '../../text/plain-table.ts';
 import { labelledLines, verdictLine } from './drill-text.ts';

@@ -1,7 +1,7 @@
 import * as format from '../../base/format.ts';
 import { formatAppRecovery, formatRemedies, isFailing } from '../../drills/app/judge.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../drills/words.ts';
 import type { DrillReport, DrillVerdict, SystemResult } from '../../systems/kit/drills/types.ts';
 import {
   type Colour,

@@ -14,8 +14,8 @@ import { hasMonitoredTargets } from '../../stack/verdict.ts';
 import type { Drill, DrillMonitor, DrillPlan, DrillReport, StackState } from '../../systems/kit/drills/types.ts';
 import type { Flags } from '../flags.ts';
 import { type Confirm, confirmDrill } from './drill-confirm.ts';
-import { createProgressPrinter } from './drill-news.ts';
 import { planText } from './drill-plan-text.ts';
+import { createProgressPrinter } from './drill-progress.ts';
 import type { DrillRunResults } from './drill-results.ts';
 
 export type DrillOptions = {

@@ -4,7 +4,7 @@ import { readReportsSince } from '../../drills/report/history.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import { reconstructPastEvents } from './events-memory.ts';
+import { reconstructPastEvents } from './events-history.ts';
 
 export type Backlog = {
   /** The past events, sorted by time. */

@@ -1,7 +1,7 @@
 import { openRecording } from '../../monitor/recording/recording.ts';
-import { parseSince } from '../logs/logs-words.ts';
+import { parseSince } from '../logs/logs-flags.ts';
 import { recordingPath } from '../recording-path.ts';
-import { formatTimelineLines } from './events-tell.ts';
+import { formatTimelineLines } from './events-print.ts';
 import type { EventFormat } from './events-text.ts';
 
 /**

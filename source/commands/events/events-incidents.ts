@@ -2,7 +2,7 @@ import type { StackComponent, StackEvent } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { Incident } from '../../stack/incidents.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import { injectedFaultText } from './events-memory.ts';
+import { injectedFaultText } from './events-history.ts';
 
 /** Matching tolerance: the engine's event comes slightly before or after the drill's recorded injection time. */
 const toleranceMs = 1_000;

@@ -2,12 +2,12 @@ import { StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
+import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeOutput } from '../logs/logs-output.ts';
-import { parseSince } from '../logs/logs-words.ts';
 import { defaultLookbackMs, readBacklog } from './events-backlog.ts';
-import { followEvents, printPastEvents } from './events-tell.ts';
+import { followEvents, printPastEvents } from './events-print.ts';
 import { eventsJson, eventsText } from './events-text.ts';
 
 /**

@@ -8,8 +8,8 @@ import { compareTimestamps } from '../../logs/merge.ts';
 import type { LogLine, LogTimestamp } from '../../logs/types.ts';
 import { after } from '../after.ts';
 import { createLogSourceRegistry, type LogsCommandOptions, resolveLogSelection, whenAborted } from './logs-choice.ts';
-import { createLogErrorReporter } from './logs-trouble.ts';
-import { parseSince } from './logs-words.ts';
+import { createLogErrorReporter } from './logs-errors.ts';
+import { parseSince } from './logs-flags.ts';
 
 const flushMs = 1_000;
 /** Overlap at the archive's end that is checked for duplicates: stdout and stderr lines can arrive out of sequence. */

@@ -3,8 +3,8 @@ import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/fol
 import { isSelected, type LogOrigin } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
 import { after } from '../after.ts';
+import { createLogErrorReporter, type LogErrorReporter } from './logs-errors.ts';
 import type { LogPrinter } from './logs-printer.ts';
-import { createLogErrorReporter, type LogErrorReporter } from './logs-trouble.ts';
 
 export type LiveLogOptions = {
   readonly connect: () => Promise<Engine>;

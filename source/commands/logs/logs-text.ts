@@ -1,12 +1,12 @@
 import { width } from '../../base/format.ts';
 import { stripEscapeSequences } from '../../logs/ansi.ts';
 import { stampText } from '../../logs/archive/archive-format.ts';
-import { toSanitizedPieces } from '../../logs/harmless.ts';
 import { toJsonLogLine } from '../../logs/json-line.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
+import { parseLogLine } from '../../logs/parse-line.ts';
+import { toSanitizedPieces } from '../../logs/sanitize.ts';
 import { sourceName } from '../../logs/source-names.ts';
 import type { LogLevel } from '../../logs/types.ts';
-import { parseLogLine } from '../../logs/understand.ts';
 import { hueOf, serviceHues } from '../../text/service-hues.ts';
 import type { LogSourceRegistry } from './logs-choice.ts';
 import { textOf } from './logs-select.ts';

@@ -10,12 +10,12 @@ import {
   validateServiceNames,
   whenAborted,
 } from './logs-choice.ts';
+import { parseSince } from './logs-flags.ts';
 import { readLive } from './logs-live.ts';
 import { openPipeOutput } from './logs-output.ts';
 import { createLogPrinter } from './logs-printer.ts';
 import { createLevelTracker, createLogFilter } from './logs-select.ts';
 import { jsonFormat, textFormat } from './logs-text.ts';
-import { parseSince } from './logs-words.ts';
 
 /**
  * `paws-top logs`: prints service logs from the engine or an archive, sorted by time. Exits 0 at the end or when the

@@ -6,7 +6,7 @@ import { gaugesOf } from '../../metrics/gauges.ts';
 import { serveMetrics } from '../../metrics/server.ts';
 import { isFirstPollComplete } from '../../monitor/settled.ts';
 import type { Level } from '../../stack/report.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { openMonitor } from '../open-monitor.ts';
 import { watchDrillReports } from '../recording/recording-drills.ts';

@@ -24,7 +24,7 @@ async function projectFile({ flags, env }: NotifyContext): Promise<ProjectFile |
   const [{ connectEngine }, { survey }, { loadProjectConfig }] = await Promise.all([
     import('../../engine/connect.ts'),
     import('../../systems/find/survey.ts'),
-    import('../../systems/find/said.ts'),
+    import('../../systems/find/project-config.ts'),
   ]);
   const engine = await connectEngine({ host: flags.host ?? null, env });
   try {

@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { bytes, clip } from '../../base/format.ts';
 import { holdYoungGeneration } from '../../base/young-generation.ts';
 import { startRecorder } from '../../monitor/recording/recorder.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { checkNewRecording } from '../recording-path.ts';
 import { formatElapsed } from '../stack/progress.ts';
 import { watchDrillReports } from './recording-drills.ts';

@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import { parseTimeInput } from '../../logs/time-words.ts';
+import { parseTimeInput } from '../../logs/time-input.ts';
 
 /** A time up to this long before the first snapshot still selects it, because typed times have no milliseconds. */
 const startToleranceMs = 1_000;

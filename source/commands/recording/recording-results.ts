@@ -1,7 +1,7 @@
 import { isDrillReport } from '../../drills/report/history.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
 import { historyText } from '../drill/drill-runs-text.ts';
 import { recordingPath } from '../recording-path.ts';

@@ -1,6 +1,6 @@
 import { StackError } from '../../base/errors.ts';
-import { isSnapshotGap } from '../../monitor/moments.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
+import { isSnapshotGap } from '../../monitor/time-steps.ts';
 import { report as assess } from '../../stack/assess.ts';
 import type { Flags } from '../flags.ts';
 import { recordingPath } from '../recording-path.ts';

@@ -1,9 +1,9 @@
 import process from 'node:process';
-import { loadDumpOperations } from '../../actions/operated.ts';
+import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { bytes } from '../../base/format.ts';
-import { checkOutputPath, resolveUserPath } from '../../systems/kit/whole-file.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import { checkOutputPath, resolveUserPath } from '../../systems/kit/atomic-file.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { createProgress } from './progress.ts';
 import { withProject } from './with-project.ts';

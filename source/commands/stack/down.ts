@@ -14,11 +14,11 @@ import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import { engineTools } from '../../engine/setup/setup.ts';
 import type { ContainerDetails, Engine } from '../../engine/types.ts';
 import { observeProjectOf, observerLabel } from '../../systems/find/graphs.ts';
-import { resolveComposeProject } from '../action-means.ts';
+import { resolveComposeProject } from '../action-dependencies.ts';
 import { stopWatcher } from '../metrics/watcher.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
 import { untilAborted } from '../until-aborted.ts';
-import { moveLeadersToCore } from './down-home.ts';
+import { moveLeadersToCore } from './down-switchover.ts';
 import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
 import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './up-move.ts';
 

@@ -3,7 +3,7 @@ import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
 import type { ApplyUndo } from '../../drills/journal/heal.ts';
-import { createUndoHandler } from '../../drills/journal/mender.ts';
+import { createUndoHandler } from '../../drills/journal/undo-dispatcher.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { Access, Engine } from '../../engine/types.ts';

@@ -5,9 +5,14 @@ import type { Topology } from '../../base/topology.ts';
 import { composeDir } from '../../engine/compose/compose-dir.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
-import { composeFolderOf, projectFileIn, projectFileName, usesCurrentFolder } from '../../systems/find/said.ts';
+import {
+  composeFolderOf,
+  projectFileIn,
+  projectFileName,
+  usesCurrentFolder,
+} from '../../systems/find/project-config.ts';
 import { survey } from '../../systems/find/survey.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 
 /** `paws-top init`: writes the discovered services to a project file for the user to correct. */
 export async function init({ flags, env, stdout }: CommandDependencies): Promise<number> {

@@ -1,9 +1,9 @@
 import process from 'node:process';
-import { loadDumpOperations } from '../../actions/operated.ts';
+import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { inPlaceChoice } from '../../systems/kit/actions/operations.ts';
 import type { ActionContext } from '../../systems/kit/types.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { createTerminalPrompt } from '../drill/drill-confirm.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { createProgress } from './progress.ts';

@@ -1,4 +1,4 @@
-import { loadOperableSystems } from '../../actions/operated.ts';
+import { loadOperableSystems } from '../../actions/operable-systems.ts';
 import { moveLeadership } from '../../actions/profile/leave-leadership.ts';
 import { planLeadershipMoves } from '../../actions/profile/leave-moves.ts';
 import { runProfile } from '../../actions/profile/run.ts';

@@ -1,4 +1,4 @@
-import { loadOperableSystems, type OperableSystem } from '../../actions/operated.ts';
+import { loadOperableSystems, type OperableSystem } from '../../actions/operable-systems.ts';
 import { rosterFrom, volumesOf } from '../../actions/profile/roster.ts';
 import { list } from '../../base/format.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';

@@ -1,4 +1,4 @@
-import { loadOperableSystems } from '../../actions/operated.ts';
+import { loadOperableSystems } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { list } from '../../base/format.ts';
 import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';

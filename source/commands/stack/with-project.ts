@@ -1,11 +1,11 @@
-import { loadDumpOperations } from '../../actions/operated.ts';
+import { loadDumpOperations } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { openComposeProject } from '../../engine/compose/compose.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import { requireValidFiles } from '../../stack/valid-files.ts';
 import type { ActionDependencies } from '../../systems/kit/types.ts';
-import { openActionDependencies } from '../action-means.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import { openActionDependencies } from '../action-dependencies.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { untilAborted } from '../until-aborted.ts';
 
 /**

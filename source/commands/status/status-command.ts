@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { CommandDependencies } from '../command-means.ts';
+import type { CommandDependencies } from '../command-dependencies.ts';
 import { status } from './status.ts';
 
 /** `paws-top status`, or `paws-top` without a terminal: prints one report of the stack or, with `--from`, of a recording. */

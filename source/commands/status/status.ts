@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { latencyMultiplier } from '../../base/patience.ts';
+import { latencyMultiplier } from '../../base/timeout-multiplier.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { report as assess } from '../../stack/assess.ts';
 import type { Level, Report } from '../../stack/report.ts';

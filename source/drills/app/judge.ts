@@ -1,6 +1,6 @@
 import { none } from '../../base/format.ts';
 import type { AppResult, DrillReport } from '../../systems/kit/drills/types.ts';
-import { formatDrillDuration } from '../words.ts';
+import { formatDrillDuration } from '../format-durations.ts';
 
 /** Whether the application was failing when the drill ended. Older reports lack `failingSinceMs`. */
 export const isFailing = ({ backMs, failingSinceMs }: AppResult): boolean =>

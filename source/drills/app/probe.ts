@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { App } from '../../base/app.ts';
 import type { AppResult } from '../../systems/kit/drills/types.ts';
-import { median } from '../words.ts';
+import { median } from '../format-durations.ts';
 import { type CheckApp, checkApp, redactedAppName } from './app.ts';
 
 /** Requests are sent ten times per second, without waiting for earlier ones. */

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../../base/errors.ts';
 import type { Access, Engine } from '../../engine/types.ts';
-import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/holding.ts';
 import { burstMs, burstPauseMs, createSightings, isConnectedToLeader } from '../../monitor/clients/sightings.ts';
+import { createStrandedClientFinder, type LocatedClients } from '../../monitor/clients/stranded-client-finder.ts';
 import type { StrandedClient } from '../../stack/snapshot.ts';
 import { describeStrandedClients, strandedKey } from '../../stack/stranded.ts';
 import { systemNames } from '../../systems/by-system.ts';

@@ -2,11 +2,11 @@ import { StackError } from '../../base/errors.ts';
 import type { Engine } from '../../engine/types.ts';
 import type { DrillContext, DrillPlan, JournalEntry } from '../../systems/kit/drills/types.ts';
 import type { DrillRecorder } from '../recorder.ts';
-import { startWatchdog } from './dead-man.ts';
 import { healJournals } from './heal.ts';
 import type { Journal } from './journal.ts';
-import { createUndoHandler } from './mender.ts';
 import { isAlive, ownerOf, thisProcess } from './owner.ts';
+import { createUndoHandler } from './undo-dispatcher.ts';
+import { startWatchdog } from './watchdog.ts';
 
 /** One drill's journal entries, guarded by a watchdog process. */
 export type DrillSafetyNet = {

@@ -1,7 +1,7 @@
 import type { DrillReport, MeasuredSystem } from '../../systems/kit/drills/types.ts';
+import { formatDrillDuration, median } from '../format-durations.ts';
 import { measuredSystems } from '../measured.ts';
 import { type DrillMetric, drillMetrics } from '../repeat.ts';
-import { formatDrillDuration, median } from '../words.ts';
 
 /** How one metric of a drill's newest run compares with the earlier runs. */
 export type RunComparison = {

@@ -8,8 +8,8 @@ import type {
   LimitsBySystem,
   SystemResult,
 } from '../../systems/kit/drills/types.ts';
+import { formatDrillDuration, formatTimeLimit } from '../format-durations.ts';
 import { measuredSystems } from '../measured.ts';
-import { formatDrillDuration, formatTimeLimit } from '../words.ts';
 
 /** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
 export function withLongerTarget(expectation: Expectation, limits: Limits | undefined): Expectation {

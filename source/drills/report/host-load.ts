@@ -1,8 +1,8 @@
 import { cpus, loadavg } from 'node:os';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { readTextOrNull } from '../../engine/surroundings.ts';
+import { readTextOrNull } from '../../engine/search-context.ts';
 import type { HostLoad } from '../../systems/kit/drills/types.ts';
-import { formatDrillDuration } from '../words.ts';
+import { formatDrillDuration } from '../format-durations.ts';
 
 const sampleMs = 500;
 /** Load is averaged over this many ms, because starting a container briefly keeps every core busy. */

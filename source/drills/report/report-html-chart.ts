@@ -1,5 +1,5 @@
 import type { SystemResult, WriteLane } from '../../systems/kit/drills/types.ts';
-import { formatDrillDuration, formatPredictedRange } from '../words.ts';
+import { formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { escapeMarkup } from './markup.ts';
 
 /** The time range of a chart, in ms since the injection. */

@@ -1,8 +1,8 @@
 import { count, none } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import { formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured.ts';
 import { drillMetricLabels, drillMetrics, type MetricSpread, summarizeRuns } from '../repeat.ts';
-import { formatDrillDuration, formatPredictedRange } from '../words.ts';
 import { escapeMarkup } from './markup.ts';
 
 /** Renders the minimum, median and maximum of each system's metrics, with a dot for every run. */

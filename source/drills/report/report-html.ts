@@ -1,13 +1,13 @@
 import { count, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import { formatAppRecovery, formatRemedies } from '../app/judge.ts';
+import { formatDrillDuration } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured.ts';
 import { type StepProblem, worstVerdict } from '../repeat.ts';
-import { formatDrillDuration } from '../words.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';
 import { chartScaleOf, renderRecoveryChart } from './report-html-chart.ts';
-import { renderMetricTables } from './report-html-figures.ts';
+import { renderMetricTables } from './report-html-metrics.ts';
 import { renderMetricSpreads, runsTable } from './report-html-runs.ts';
 import { reportStylesheet } from './report-html-style.ts';
 

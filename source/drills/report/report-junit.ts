@@ -2,8 +2,8 @@ import { sanitizeLine } from '../../base/format.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
 import type { DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
 import { appFailures, describeAppResult, formatRemedies, isFailing } from '../app/judge.ts';
+import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
 import type { StepProblem } from '../repeat.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../words.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';
 

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
-import { timeoutMultiplier } from '../../base/patience.ts';
+import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 import { atHost } from '../../base/topology.ts';
 import { engineHostOf, joinHosts } from '../address.ts';
 import type { ContainerControl, ContainerDetails, Engine, UsageSampler } from '../types.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError } from '../../base/errors.ts';
 import { lastLines, type RunSubprocess } from '../run.ts';
-import { readTextOrNull } from '../surroundings.ts';
+import { readTextOrNull } from '../search-context.ts';
 import { clearLeftovers, isProgramRunning } from './setup-leftovers.ts';
 
 export type DaemonOptions = {

@@ -1,4 +1,4 @@
-import { createTimestampReader } from '../stamp.ts';
+import { createTimestampReader } from '../timestamp.ts';
 import type { LineKind, LogTimestamp } from '../types.ts';
 
 /** Identifies the log stream that an archive file belongs to. */

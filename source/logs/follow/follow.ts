@@ -5,7 +5,7 @@ import { createLineAssembler } from '../assemble.ts';
 import type { LogSink, LogTimestamp } from '../types.ts';
 import { createLogBookmark, isBefore } from './follow-bookmark.ts';
 import { createDuplicateLineDetector } from './follow-repeats.ts';
-import type { PausableStream, ReadThrottle } from './follow-turns.ts';
+import type { PausableStream, ReadThrottle } from './follow-throttle.ts';
 
 /** Returns the timestamp of the multi-line entry that a line belongs to; see entries.ts. */
 export type EntryTracker = (text: Uint8Array, at: LogTimestamp) => LogTimestamp;

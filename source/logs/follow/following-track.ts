@@ -3,7 +3,7 @@ import { isNotFound } from '../../engine/request.ts';
 import type { ContainerDetails, Engine, EngineEvent } from '../../engine/types.ts';
 import type { LogSink, LogSource, LogSourceState } from '../types.ts';
 import { type EntryTracker, followContainer, type InitialLogRange, type LogFollower } from './follow.ts';
-import type { ReadThrottle } from './follow-turns.ts';
+import type { ReadThrottle } from './follow-throttle.ts';
 import { createContainerNotes, describeContainerExit, formatExited, toLogTimestamp } from './following-notes.ts';
 
 /** Follows one log source while its container stops, restarts or is recreated under the same name. */

@@ -7,7 +7,7 @@ import { createEntryTracker } from '../entries.ts';
 import { isSelected, nameReplicas, sourceName } from '../source-names.ts';
 import type { LogSink, LogSource, LogSourceState, LogTimestamp, StackLogFollower } from '../types.ts';
 import type { InitialLogRange } from './follow.ts';
-import { createReadThrottle } from './follow-turns.ts';
+import { createReadThrottle } from './follow-throttle.ts';
 import { createLogSourceTrack, type LogSourceTrack } from './following-track.ts';
 
 export type StackLogFollowerOptions = {

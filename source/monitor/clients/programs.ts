@@ -2,7 +2,7 @@ import { readdirSync, readlinkSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { sanitizeLine } from '../../base/format.ts';
 import { connectionsIn, type Socket, socketsOf } from '../../engine/processes.ts';
-import { readTextOrNull } from '../../engine/surroundings.ts';
+import { readTextOrNull } from '../../engine/search-context.ts';
 
 /** A process on this machine. `name` is like `node (pid 812)`; `startedS` is its start time in seconds after boot. */
 export type LocalProgram = { readonly name: string; readonly startedS: number };

@@ -1,6 +1,6 @@
 import type { StrandedClient } from '../../stack/snapshot.ts';
 import { strandedKey } from '../../stack/stranded.ts';
-import type { LocatedClients } from './holding.ts';
+import type { LocatedClients } from './stranded-client-finder.ts';
 
 /** How long to sample rapidly for a client that connects only briefly. */
 export const burstMs = 5_000;

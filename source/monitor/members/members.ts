@@ -6,8 +6,8 @@ import { probeKeysOf } from '../../systems/by-system.ts';
 import type { Probe } from '../../systems/kit/probe.ts';
 import type { MembersBySystem } from '../../systems/systems.ts';
 import type { openProbe, ProbeKind } from '../probes.ts';
-import type { TunnelProblemCheck } from './cut-off.ts';
 import { createPoller, type Poller } from './poller.ts';
+import type { TunnelProblemCheck } from './tunnel-problem.ts';
 
 /** Opens a system's probe for one member. */
 export type OpenMemberProbe = typeof openProbe;

@@ -2,8 +2,8 @@ import { toProblem } from '../../base/errors.ts';
 import type { StackEvent } from '../../base/events.ts';
 import { report as assess } from '../../stack/assess.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
-import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../moments.ts';
 import { createStore } from '../store.ts';
+import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
 import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
 
 export type PlayerOptions = {

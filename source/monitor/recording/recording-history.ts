@@ -1,6 +1,6 @@
 import { createHistoryView } from '../history-view.ts';
 import type { GraphSpan, MetricHistory } from '../types.ts';
-import { minuteMs } from './recording-figures.ts';
+import { minuteMs } from './recording-metrics.ts';
 import { createMinuteMetricsCache, type MetricResolution, type RecordedMetrics } from './recording-minutes.ts';
 
 type HistoryWindow = { readonly minutes: number; readonly fineness: MetricResolution };

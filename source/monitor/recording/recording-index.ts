@@ -2,8 +2,8 @@ import type { StackEvent } from '../../base/events.ts';
 import { duration, plural } from '../../base/format.ts';
 import type { RecordingMeta } from './recorder.ts';
 import { createRecordedClock } from './recording-clock.ts';
-import { minuteMs } from './recording-figures.ts';
 import { type CorruptRange, type RecordingFile, recordKinds } from './recording-file.ts';
+import { minuteMs } from './recording-metrics.ts';
 import { decompressJson } from './recording-pack.ts';
 
 /** A snapshot's location in the file and its time. */

@@ -1,4 +1,4 @@
-import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-figures.ts';
+import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-metrics.ts';
 import type { RecordedPast } from './recording-past.ts';
 
 /** Cache sizes in minutes: two days of coarse data (about 10 kB each with 13 members), and per-second data (50 kB each). */

@@ -3,10 +3,10 @@ import type { StackEvent } from '../../base/events.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
 import type { SnapshotHistory } from '../types.ts';
 import type { RecordingMeta } from './recorder.ts';
-import type { MinuteMetrics } from './recording-figures.ts';
 import { openRecordingFile } from './recording-file.ts';
 import { createRecordedHistory, type RecordedHistory } from './recording-history.ts';
 import { indexRecording } from './recording-index.ts';
+import type { MinuteMetrics } from './recording-metrics.ts';
 import { decompressJson } from './recording-pack.ts';
 import { createRecordedPast } from './recording-past.ts';
 

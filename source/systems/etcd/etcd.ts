@@ -3,9 +3,9 @@ import type { EtcdReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
 import { etcdChanges, interpretEtcdFact } from './changes.ts';
 import { etcdClusters } from './clusters.ts';
-import type { EtcdFacts } from './doctor/examined.ts';
-import { etcdMetrics } from './figures.ts';
+import type { EtcdFacts } from './doctor/facts.ts';
 import { etcdDiscovery } from './find.ts';
+import { etcdMetrics } from './metrics.ts';
 import { etcdPane, etcdPeerReports } from './pane.ts';
 import { assessEtcd, type QuorumState } from './rules.ts';
 

@@ -1,6 +1,6 @@
 import { optionValue } from '../find/command.ts';
 import { type MemberConfig, onlyAbsolutePath, parseYaml, readFirstExisting, textAt } from '../find/config.ts';
-import { type Discovery, noCredentials } from '../find/finding.ts';
+import { type Discovery, noCredentials } from '../find/discovery-types.ts';
 import { portOf } from '../find/ports.ts';
 
 const isClientCertAuthFlag = (arg: string): boolean => /^--?client-cert-auth(=true)?$/.test(arg);

@@ -3,7 +3,7 @@ import { etcdActions } from './actions/actions.ts';
 import { etcdConnections } from './connections.ts';
 import { etcdConsole } from './console.ts';
 import { etcdLeadership } from './leadership.ts';
-import { etcdScaleDown } from './leaving.ts';
+import { etcdScaleDown } from './scale-down.ts';
 
 export const operations: Operations = {
   actions: { below: etcdActions },

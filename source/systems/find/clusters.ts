@@ -2,7 +2,7 @@ import { memberAt } from '../../base/members.ts';
 import type { Member } from '../../base/topology.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
-import type { Discovery } from './finding.ts';
+import type { Discovery } from './discovery-types.ts';
 
 export type ClusterConfig = ReturnType<NonNullable<Discovery['cluster']>>;
 

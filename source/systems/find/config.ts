@@ -4,9 +4,9 @@ import { isShipped } from '../../engine/compose/shipped.ts';
 import { environmentOf } from '../../engine/processes.ts';
 import type { Certificate, ContainerDetails, Engine } from '../../engine/types.ts';
 import { commandsOf, withoutScriptExtension } from './command.ts';
-import { cachePerContainerStart } from './each-start.ts';
-import type { CertificateFiles, Discovery } from './finding.ts';
+import type { CertificateFiles, Discovery } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
+import { cachePerContainerStart } from './start-cache.ts';
 
 /** A member's configuration, from every source that can be read from outside. Contains secrets. */
 export type MemberConfig = {

@@ -17,14 +17,14 @@ import { aliasesOf, disambiguateAliases, type MemberNetworkPlacement } from './a
 import { type ContainerGroup, chooseStack } from './choose.ts';
 import { assignClusters, type ClusterConfig } from './clusters.ts';
 import { configWithoutFiles, fallbackOnStackError, forgetConfigs, memberConfig } from './config.ts';
-import { resolveListenConfig } from './doors.ts';
+import { noCredentials } from './discovery-types.ts';
 import { endpointOf } from './endpoints.ts';
-import { noCredentials } from './finding.ts';
-import { inheritCredentials } from './lent.ts';
+import { inheritCredentials } from './inherit-credentials.ts';
+import { resolveListenConfig } from './listen-config.ts';
 import { memberPolicies } from './member-policies.ts';
 import { type NetworkedContainer, networksOf } from './network.ts';
+import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './project-config.ts';
 import { colocatedSystems } from './recognise.ts';
-import { applyListenOverrides, listenOverridesOf, serviceConfigOf } from './said.ts';
 import { fallbackServerTrust, withoutExposedPasswords } from './server-trust.ts';
 import { usesTls, withPolicy } from './ssl-policy.ts';
 

@@ -8,7 +8,7 @@ import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { disambiguateAliases, isLoopback } from './aliases.ts';
-import { credentialsOf } from './finding.ts';
+import { credentialsOf } from './discovery-types.ts';
 import { memberPolicies } from './member-policies.ts';
 import { withPort } from './ports.ts';
 import { usesTls, withPolicy } from './ssl-policy.ts';

@@ -1,7 +1,7 @@
 import { requiresTls } from '../../base/ssl-modes.ts';
 import type { ConfiguredSettings, SslSettings } from '../../engine/project-file.ts';
 import type { SslPolicy } from '../../engine/types.ts';
-import type { Discovery } from './finding.ts';
+import type { Discovery } from './discovery-types.ts';
 import type { ServerTrust } from './server-trust.ts';
 import { sslPolicyOf } from './ssl-policy.ts';
 

@@ -4,8 +4,8 @@ import { systemNames } from '../by-system.ts';
 import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { commandsOf, type ProgramCommand, withoutScriptExtension } from './command.ts';
-import { isRecentlyStarted } from './each-start.ts';
-import type { Discovery } from './finding.ts';
+import type { Discovery } from './discovery-types.ts';
+import { isRecentlyStarted } from './start-cache.ts';
 
 /** A container, or a Compose service that has no container yet. */
 type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> & {

@@ -3,7 +3,7 @@ import { isVerifying } from '../../base/ssl-modes.ts';
 import { isTunnel } from '../../base/topology.ts';
 import type { Access } from '../../engine/types.ts';
 import type { MemberConfig, ReadFile } from './config.ts';
-import type { Discovery, ServerFiles } from './finding.ts';
+import type { Discovery, ServerFiles } from './discovery-types.ts';
 import { parseCertificates } from './ssl-policy.ts';
 
 /** The ports on which a member's configuration enables TLS, each with the CAs that verify the server, if any. */

@@ -14,16 +14,16 @@ import type { ContainerDetails, Discovered, Engine } from '../../engine/types.ts
 import { chooseStack } from './choose.ts';
 import { discover, type ExpectedServices } from './discovery.ts';
 import { graphsOf } from './graphs.ts';
-import { hasPendingMembers, processRecheckMs, withProcessLists } from './inside.ts';
-import { withRegisteredMembers } from './named.ts';
-import { recognise } from './recognise.ts';
+import { hasPendingMembers, processRecheckMs, withProcessLists } from './process-lists.ts';
 import {
   listedMembersOf,
   loadProjectConfig,
   warnOfUnknownServices,
   withConfiguredLabels,
   withListedMembers,
-} from './said.ts';
+} from './project-config.ts';
+import { recognise } from './recognise.ts';
+import { withRegisteredMembers } from './registered-members.ts';
 
 type SurveyOptions = {
   readonly project: string | null;

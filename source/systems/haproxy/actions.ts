@@ -6,8 +6,8 @@ import { findMemberAccess } from '../kit/actions/targets.ts';
 import { previewOf, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../kit/types.ts';
 import { actionsFor, formOf, labelOf, readServer, restoreState, restoreStep, setAdminState } from './admin-state.ts';
-import { type AdminState, adminStateOf, type HaproxyRoute, type HaproxyServer } from './claim.ts';
 import type { ServerName } from './drains.ts';
+import { type AdminState, adminStateOf, type HaproxyRoute, type HaproxyServer } from './parse-stats.ts';
 
 type AdminActionSpec = {
   readonly id: string;

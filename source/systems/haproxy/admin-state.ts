@@ -4,8 +4,8 @@ import type { Access } from '../../engine/types.ts';
 import { undoInMemory } from '../kit/actions/rollback.ts';
 import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import type { SystemUndo } from '../kit/types.ts';
-import { type AdminState, adminStateOf, type HaproxyServer, hidesAdminState } from './claim.ts';
 import type { ServerName } from './drains.ts';
+import { type AdminState, adminStateOf, type HaproxyServer, hidesAdminState } from './parse-stats.ts';
 import { isDenied, openStatistics, type Statistics } from './statistics.ts';
 
 const timeoutMs = 6_000;

@@ -1,4 +1,4 @@
-import type { ServerFiles } from '../find/finding.ts';
+import type { ServerFiles } from '../find/discovery-types.ts';
 import { rolePassedBy, timeToRiseMs } from './checks.ts';
 import { type HaproxyListener, listenersOf } from './listeners.ts';
 import {

@@ -1,6 +1,6 @@
 import { duration, sanitizeLine } from '../../base/format.ts';
 import type { Check } from '../kit/check.ts';
-import { probeResultsOf } from '../kit/facts-seen.ts';
+import { probeResultsOf } from '../kit/facts-state.ts';
 import type { Examination } from '../system.ts';
 
 const manual = 'https://docs.haproxy.org/3.0/configuration.html';

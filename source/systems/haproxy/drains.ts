@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { stackDir, writePrivately } from '../../engine/state-dir.ts';
 import type { Access } from '../../engine/types.ts';
 import { codeOf } from '../kit/failures.ts';
-import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState } from './claim.ts';
+import { adminStateOf, type HaproxyServer, type HaproxyStatus, hidesAdminState } from './parse-stats.ts';
 
 export type ServerName = { readonly backend: string; readonly server: string };
 

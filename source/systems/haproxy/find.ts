@@ -1,4 +1,4 @@
-import { type Discovery, noCredentials } from '../find/finding.ts';
+import { type Discovery, noCredentials } from '../find/discovery-types.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 
 export const haproxyDiscovery: Discovery = {

@@ -1,9 +1,9 @@
 import type { System } from '../system.ts';
 import { haproxyChanges } from './changes.ts';
-import type { HaproxyStatus } from './claim.ts';
-import { haproxyMetrics } from './figures.ts';
 import { haproxyDiscovery } from './find.ts';
+import { haproxyMetrics } from './metrics.ts';
 import { haproxyPane } from './pane.ts';
+import type { HaproxyStatus } from './parse-stats.ts';
 import { predictHaproxy } from './predict.ts';
 import { assessHaproxy, type HaproxyReport } from './rules.ts';
 

@@ -1,7 +1,7 @@
 import type { Access } from '../../engine/types.ts';
 import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import type { Probe } from '../kit/probe.ts';
-import type { HaproxyStatus } from './claim.ts';
+import type { HaproxyStatus } from './parse-stats.ts';
 import { openStatistics } from './statistics.ts';
 
 export const openHaproxyProbe = (access: Access, deadlineMs: number): Probe<HaproxyStatus> =>

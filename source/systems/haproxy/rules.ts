@@ -5,9 +5,9 @@ import { type MemberWithPresence, rowReading, withPresence } from '../../base/pr
 import type { Level, Reason, RowReading } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
-import { type BackendDatabases, backendDatabasesOf } from './behind.ts';
-import { activeServersOf, adminStateOf, getsTraffic, type HaproxyRoute, type HaproxyStatus } from './claim.ts';
+import { type BackendDatabases, backendDatabasesOf } from './backend-databases.ts';
 import type { BackendRole } from './configuration.ts';
+import { activeServersOf, adminStateOf, getsTraffic, type HaproxyRoute, type HaproxyStatus } from './parse-stats.ts';
 
 type Withheld = { readonly backend: string; readonly server: string; readonly state: 'drain' | 'maint' };
 

@@ -3,9 +3,9 @@ import type { Access } from '../../engine/types.ts';
 import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
 import { failure, socketFailure } from '../kit/failures.ts';
 import { basicAuthorization, openJsonClient } from '../kit/http.ts';
-import { type HaproxyStatus, parseStats } from './claim.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrains } from './drains.ts';
+import { type HaproxyStatus, parseStats } from './parse-stats.ts';
 
 export type Statistics = ProbeConnection & {
   read(): Promise<HaproxyStatus>;

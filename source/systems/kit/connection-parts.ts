@@ -2,7 +2,7 @@ import { byName, isTunnel, type SystemName, withoutHost } from '../../base/topol
 import { withReplicaNames } from '../../engine/replicas.ts';
 import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
-import { noCredentials } from '../find/finding.ts';
+import { noCredentials } from '../find/discovery-types.ts';
 import type { ClientName, ConnectionString } from './console-types.ts';
 
 export type MemberConnections = {

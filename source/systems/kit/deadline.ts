@@ -1,6 +1,6 @@
 import { countdown } from '../../base/countdown.ts';
 import { StackError } from '../../base/errors.ts';
-import { timeoutMultiplier } from '../../base/patience.ts';
+import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 
 /**
  * Settles with `work`, or rejects with `timeout` after `deadlineMs` (longer on an overloaded machine) or with `closed`

@@ -4,8 +4,8 @@ import type { RunSubprocess } from '../../engine/run.ts';
 import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Report } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
-import type { PatroniConfigUndo } from '../patroni/actions/settle.ts';
-import type { RedisSwitchoverUndo } from '../redis/actions/settle.ts';
+import type { PatroniConfigUndo } from '../patroni/actions/config-undo.ts';
+import type { RedisSwitchoverUndo } from '../redis/actions/switchover-cleanup.ts';
 
 /** The observed state of the stack at one moment. */
 export type StackState = { readonly snapshot: Snapshot; readonly report: Report };

@@ -1,6 +1,6 @@
 import { memberAt } from '../../base/members.ts';
 import type { Access, ContainerDetails, Credentials, Endpoint } from '../../engine/types.ts';
-import { noCredentials } from '../find/finding.ts';
+import { noCredentials } from '../find/discovery-types.ts';
 import type { HaproxyConfiguration } from '../haproxy/configuration.ts';
 import {
   buildConnectionString,

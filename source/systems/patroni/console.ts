@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import type { Access, ContainerDetails } from '../../engine/types.ts';
 import { commandsOf } from '../find/command.ts';
-import { noCredentials } from '../find/finding.ts';
+import { noCredentials } from '../find/discovery-types.ts';
 import { commandsThenShell, type SystemConsole } from '../kit/actions/console.ts';
 import { portInside } from '../kit/connection-parts.ts';
 

@@ -7,7 +7,7 @@ import {
   readFirstExisting,
   textAt,
 } from '../find/config.ts';
-import type { Discovery } from '../find/finding.ts';
+import type { Discovery } from '../find/discovery-types.ts';
 
 type Tree = NonNullable<MemberConfig['file']>;
 

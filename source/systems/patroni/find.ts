@@ -1,5 +1,5 @@
 import { type MemberConfig, textAt, textsAt } from '../find/config.ts';
-import { type Discovery, noCredentials } from '../find/finding.ts';
+import { type Discovery, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort, portOf } from '../find/ports.ts';
 
 /** Discovers Patroni, including in Spilo images, whose variable names come from configure_spilo.py. */

@@ -10,7 +10,7 @@ import {
 import type { StackState } from '../kit/types.ts';
 import { formatPatroniRequest } from './actions/rest.ts';
 import { patroniSettings } from './drills/settings.ts';
-import { isNoFailover } from './heirs.ts';
+import { isNoFailover } from './failover-candidates.ts';
 import { isSyncRole } from './rows.ts';
 
 /** Returns the streaming replicas that may be promoted, except those named in `without`. */

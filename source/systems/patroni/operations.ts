@@ -12,8 +12,8 @@ import { postgresConnections } from './connections.ts';
 import { patronictl, psql } from './console.ts';
 import { patroniSettings } from './drills/settings.ts';
 import { describeReplicaImpact, isReplicationRestored, patroniLeadership } from './leadership.ts';
-import { patroniScaleDown } from './leaving.ts';
-import { patroniRequirements } from './past.ts';
+import { patroniScaleDown } from './scale-down.ts';
+import { patroniRequirements } from './stored-state.ts';
 
 const formatLeaseTtl = (state: Parameters<typeof patroniSettings>[0]): string => duration(patroniSettings(state).ttlMs);
 

@@ -1,14 +1,14 @@
 import type { PatroniProbeResult, PostgresProbeResult } from '../../base/usage.ts';
 import type { PatroniReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
-import type { PatroniConfigUndo } from './actions/settle.ts';
+import type { PatroniConfigUndo } from './actions/config-undo.ts';
 import { interpretPatroniFact, patroniChanges } from './changes.ts';
 import { patroniClusters } from './clusters.ts';
 import type { PatroniFacts } from './doctor/examined.ts';
-import { patroniMetrics } from './figures.ts';
 import { patroniDiscovery } from './find.ts';
-import { patroniPastEvents } from './memories.ts';
+import { patroniMetrics } from './metrics.ts';
 import { patroniPane, patroniPeerReports } from './pane.ts';
+import { patroniPastEvents } from './past-events.ts';
 import { assessPatroni } from './rules.ts';
 
 type Patroni = {
@@ -82,7 +82,7 @@ export const patroni: System<Patroni> = {
     },
   },
   settle: async (undo: PatroniConfigUndo, connections) =>
-    (await import('./actions/settle.ts')).undoPatroniConfigChange(undo, connections),
+    (await import('./actions/config-undo.ts')).undoPatroniConfigChange(undo, connections),
   undo: { restore: async () => (await import('./actions/restore-undo.ts')).undoRestore },
   drills: async () => (await import('./drills/drills.ts')).drills,
 };

@@ -9,8 +9,8 @@ import type { PatroniProbeResult } from '../../base/usage.ts';
 import type { Level, PatroniReport, PatroniRow, Reason } from '../../stack/report.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { QuorumState } from '../etcd/rules.ts';
-import { failureTolerance, noCandidateReason } from './heirs.ts';
-import { findPostgresClientProblems } from './held.ts';
+import { findPostgresClientProblems } from './client-problems.ts';
+import { failureTolerance, noCandidateReason } from './failover-candidates.ts';
 import {
   assessWritability,
   type ClusterRow,

@@ -5,8 +5,8 @@ import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { previewOf, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../kit/types.ts';
-import type { PgbouncerStatus } from './claim.ts';
 import { readPgbouncerStatus, withConsole } from './console.ts';
+import type { PgbouncerStatus } from './parse-status.ts';
 import {
   commandFor,
   isPaused,

@@ -2,7 +2,7 @@ import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import { type Fields, numberOf, textOf } from '../kit/fields.ts';
 import type { ClientQueries, Session } from '../kit/sessions.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
-import { consoleDatabase } from './claim.ts';
+import { consoleDatabase } from './parse-status.ts';
 
 export const clients: ClientQueries = {
   sessions({ member, endpoint, credentials }, deadlineMs) {

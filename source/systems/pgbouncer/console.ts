@@ -5,7 +5,7 @@ import { withMemberTimeout } from '../kit/deadline.ts';
 import { failure, socketFailure } from '../kit/failures.ts';
 import { type Fields, textOf } from '../kit/fields.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
-import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './claim.ts';
+import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './parse-status.ts';
 
 /** A connection to the admin console, which accepts only simple queries, one at a time. */
 export type AdminConsole = ProbeConnection & {

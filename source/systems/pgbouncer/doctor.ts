@@ -1,6 +1,6 @@
 import { duration } from '../../base/format.ts';
 import type { Check } from '../kit/check.ts';
-import { probeResultsOf } from '../kit/facts-seen.ts';
+import { probeResultsOf } from '../kit/facts-state.ts';
 import type { Examination } from '../system.ts';
 
 const docs = 'https://www.pgbouncer.org/config.html';

@@ -1,5 +1,5 @@
 import { onlyAbsolutePath, textAt } from '../find/config.ts';
-import { type Discovery, noCredentials } from '../find/finding.ts';
+import { type Discovery, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort } from '../find/ports.ts';
 import { loginsOf } from './logins.ts';
 

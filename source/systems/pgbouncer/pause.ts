@@ -3,8 +3,8 @@ import { list, plural, sanitizeLine } from '../../base/format.ts';
 import type { Access } from '../../engine/types.ts';
 import { undoInMemory } from '../kit/actions/rollback.ts';
 import type { SystemUndo } from '../kit/types.ts';
-import type { PgbouncerStatus } from './claim.ts';
 import { readPgbouncerStatus, withConsole } from './console.ts';
+import type { PgbouncerStatus } from './parse-status.ts';
 
 /** The target of PAUSE and RESUME: a database name, or null for the whole pooler. RESUME must use the same scope as PAUSE. */
 export type PauseScope = string | null;

@@ -1,9 +1,9 @@
 import type { System } from '../system.ts';
 import { pgbouncerChanges } from './changes.ts';
-import type { PgbouncerStatus } from './claim.ts';
-import { pgbouncerMetrics } from './figures.ts';
 import { pgbouncerDiscovery } from './find.ts';
+import { pgbouncerMetrics } from './metrics.ts';
 import { pgbouncerPane } from './pane.ts';
+import type { PgbouncerStatus } from './parse-status.ts';
 import { predictPgbouncer } from './predict.ts';
 import { assessPgbouncer, type PgbouncerReport } from './rules.ts';
 
@@ -22,7 +22,7 @@ export const pgbouncer: System<Pgbouncer> = {
   clients: async () => (await import('./clients.ts')).clients,
   writes: {
     through: 'patroni',
-    ways: async (proxies, direct) => (await import('./through.ts')).findPooledRoutes(proxies, direct),
+    ways: async (proxies, direct) => (await import('./pooled-routes.ts')).findPooledRoutes(proxies, direct),
     predict: predictPgbouncer,
   },
   operations: async () => (await import('./operations.ts')).operations,

@@ -7,7 +7,7 @@ import {
   predictionStep,
 } from '../kit/drills/prediction-steps.ts';
 import type { Prediction } from '../kit/drills/types.ts';
-import type { ReconnectSettings } from './claim.ts';
+import type { ReconnectSettings } from './parse-status.ts';
 
 /** PgBouncer's defaults (pgbouncer.org/config.html). */
 const defaults: ReconnectSettings = { connectTimeoutMs: 15_000, loginRetryMs: 15_000 };

@@ -2,8 +2,8 @@ import type { Access } from '../../engine/types.ts';
 import { createPersistentProbe, subjectOf } from '../kit/connection.ts';
 import type { Probe } from '../kit/probe.ts';
 import { classifyPostgresError } from '../patroni/ask/postgres-client.ts';
-import type { PgbouncerStatus } from './claim.ts';
 import { openConsole } from './console.ts';
+import type { PgbouncerStatus } from './parse-status.ts';
 
 export function openPgbouncerProbe(access: Access, deadlineMs: number): Probe<PgbouncerStatus> {
   const subject = subjectOf(access.member.name, access.endpoint);

@@ -6,7 +6,7 @@ import { type MemberWithPresence, rowReading, withPresence } from '../../base/pr
 import type { Level, PatroniReport, Reason, RowReading } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import type { DependencyAssessments } from '../system.ts';
-import type { PgbouncerStatus } from './claim.ts';
+import type { PgbouncerStatus } from './parse-status.ts';
 
 export type PgbouncerRow = RowReading & {
   readonly paused: boolean | null;

@@ -1,6 +1,6 @@
 import { optionValue } from '../find/command.ts';
 import { type MemberConfig, onlyAbsolutePath, readFirstExisting, textAt } from '../find/config.ts';
-import { type Discovery, type ListenConfig, noCredentials } from '../find/finding.ts';
+import { type Discovery, type ListenConfig, noCredentials } from '../find/discovery-types.ts';
 import { parsePlainPort, withPort } from '../find/ports.ts';
 
 const server = /^(redis|valkey|keydb)-server$/;

@@ -1,7 +1,7 @@
 import { duration } from '../../base/format.ts';
-import { withTemporaryChanges } from '../kit/actions/for-a-while.ts';
 import { describeDowntimeEnd, type Leadership } from '../kit/actions/operations.ts';
 import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
+import { withTemporaryChanges } from '../kit/actions/temporary-changes.ts';
 import { sentinelSettings } from './sentinel/settings.ts';
 
 /** Assumed when no Sentinel reports down-after-milliseconds. Sentinel's own default is 30 s. */

@@ -4,10 +4,10 @@ import {
   redundancyWarnings,
   type ScaleDownContext,
   type ScaleDownRules,
-} from '../kit/actions/leaving.ts';
+} from '../kit/actions/scale-down.ts';
 import { excludeUnresponsiveRedis } from './actions/nodes.ts';
-import { cleanUpRedisSwitchover, redisSwitchoverUndo } from './actions/settle.ts';
 import { switchOverRedis } from './actions/switchover.ts';
+import { cleanUpRedisSwitchover, redisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 
 export const redisLeaving: ScaleDownRules = {
   move: planSwitchover,

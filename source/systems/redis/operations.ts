@@ -2,9 +2,9 @@ import { describeToleratedLoss, type Operations } from '../kit/actions/operation
 import { endSession } from './actions/end-session.ts';
 import { redisConnections } from './connections.ts';
 import { redisConsole } from './console.ts';
+import { redisRequirements } from './last-master.ts';
 import { redisLeadership } from './leadership.ts';
 import { redisLeaving } from './leaving.ts';
-import { redisRequirements } from './past.ts';
 
 export const operations: Operations = {
   actions: { above: [endSession] },

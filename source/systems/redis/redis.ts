@@ -1,12 +1,12 @@
 import type { RedisProbeResult } from '../../base/usage.ts';
 import type { RedisReport } from '../../stack/report.ts';
 import type { System } from '../system.ts';
-import type { RedisSwitchoverUndo } from './actions/settle.ts';
+import type { RedisSwitchoverUndo } from './actions/switchover-cleanup.ts';
 import { redisChanges, redisMeaning } from './changes.ts';
 import { redisClusters } from './clusters.ts';
 import type { RedisFacts } from './doctor/examined.ts';
-import { redisMetrics } from './figures.ts';
 import { redisDiscovery } from './find.ts';
+import { redisMetrics } from './metrics.ts';
 import { redisPane, redisPeerReports } from './pane.ts';
 import { assessRedis } from './rules.ts';
 
@@ -46,6 +46,6 @@ export const redis: System<Redis> = {
   operations: async () => (await import('./operations.ts')).operations,
   doctor: async () => (await import('./doctor/doctor.ts')).examination,
   settle: async (undo: RedisSwitchoverUndo, connections) =>
-    (await import('./actions/settle.ts')).cleanUpRedisSwitchover(undo, connections),
+    (await import('./actions/switchover-cleanup.ts')).cleanUpRedisSwitchover(undo, connections),
   drills: async () => (await import('./drills/drills.ts')).drills,
 };

@@ -14,8 +14,8 @@ import { selectedRowOf, selectedSubject } from '../detail/subject.ts';
 import type { Feature } from '../feature.ts';
 import { type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
 import { setClipboard } from '../logs/log-clipboard.ts';
-import type { TerminalSession } from './lend-terminal.ts';
 import { withConnectionsLoaded, withCopyResult, withNote, withoutNote } from './state-connections.ts';
+import type { TerminalSession } from './terminal-handover.ts';
 
 /** Opens consoles, which temporarily take over the terminal, and lists connection strings. */
 export const connectionsFeature: Feature = {

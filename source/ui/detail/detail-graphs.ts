@@ -1,8 +1,8 @@
 import { bytes, count, none, percent, rate } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
-import { metricOwnerOf, metricValuesOf, trackedMetrics } from '../../monitor/figures.ts';
+import { metricOwnerOf, metricValuesOf, trackedMetrics } from '../../monitor/tracked-metrics.ts';
 import type { StackView, GraphSpan as TimeSpan } from '../../monitor/types.ts';
-import type { MetricDefinition, MetricUnit } from '../../systems/kit/figures.ts';
+import type { MetricDefinition, MetricUnit } from '../../systems/kit/metrics.ts';
 import type { Filter } from '../../text/filter.ts';
 import { type Plot, plot } from '../../text/graph.ts';
 import { type Spans, span, spansWidth } from '../../text/spans.ts';

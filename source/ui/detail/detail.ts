@@ -1,7 +1,7 @@
 import { duration } from '../../base/format.ts';
 import { ageMs, type Reading } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { MetricKind } from '../../monitor/figures.ts';
+import type { MetricKind } from '../../monitor/tracked-metrics.ts';
 import type { StackView } from '../../monitor/types.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import { memberOf } from '../../systems/kit/pane.ts';

@@ -1,5 +1,5 @@
-import { type MetricKind, trackedMetrics } from '../../monitor/figures.ts';
-import type { MetricUnit } from '../../systems/kit/figures.ts';
+import { type MetricKind, trackedMetrics } from '../../monitor/tracked-metrics.ts';
+import type { MetricUnit } from '../../systems/kit/metrics.ts';
 
 /** How to format a value. `time` is a duration in ms, `seconds` one in s, `moment` is epoch ms, `lsn` a WAL position. */
 export type FieldUnit = MetricUnit | 'time' | 'seconds' | 'moment' | 'lsn' | 'role' | 'flags' | null;

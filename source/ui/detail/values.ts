@@ -1,5 +1,5 @@
 import { age, count, elapsed, none, roleName } from '../../base/format.ts';
-import type { MetricKind } from '../../monitor/figures.ts';
+import type { MetricKind } from '../../monitor/tracked-metrics.ts';
 import { formatMetricValue } from './detail-graphs.ts';
 import { describeField, type FieldUnit } from './fields.ts';
 

@@ -1,5 +1,5 @@
 import { duration } from '../../base/format.ts';
-import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-words.ts';
+import { type FindingLine, formatDiagnosisSummary, formatFindings } from '../../doctor/doctor-format.ts';
 import type { Diagnosis } from '../../systems/kit/check.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { applyFilter, filterFor } from '../../text/filter.ts';

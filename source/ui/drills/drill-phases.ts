@@ -1,5 +1,5 @@
+import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { measuredSystems } from '../../drills/measured.ts';
-import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/words.ts';
 import type {
   DrillProgress,
   DrillReport,
@@ -12,7 +12,7 @@ import type {
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { type Column, createTableSection } from '../../text/table.ts';
-import { formatTimer } from './drill-words.ts';
+import { formatTimer } from './drill-text.ts';
 
 /** The measurements of one system in a running or finished drill. */
 export type DrillSystemRow = {

@@ -1,12 +1,12 @@
 import { count } from '../../base/format.ts';
 import { appFailures, describeAppResult, formatRemedies, isFailing } from '../../drills/app/judge.ts';
+import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
-import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/words.ts';
 import type { AppResult, DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
-import { verdictMarks } from '../frame/doing.ts';
+import { verdictMarks } from '../frame/activity-header.ts';
 
 /** Draws the verdict and its reason, with a warning if a fault is still not healed. */
 export function verdictLines(report: DrillReport, columns: number): readonly Spans[] {

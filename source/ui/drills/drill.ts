@@ -16,7 +16,7 @@ import {
   phaseLines,
 } from './drill-phases.ts';
 import { drillResultLines, verdictLines } from './drill-result.ts';
-import { formatTimer, stageNames, summarizeFaults } from './drill-words.ts';
+import { formatTimer, stageNames, summarizeFaults } from './drill-text.ts';
 
 type DrillScreenLayer = Extract<Layer, { kind: 'drill' }>;
 

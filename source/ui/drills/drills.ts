@@ -1,6 +1,6 @@
 import { plural } from '../../base/format.ts';
+import { formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { measuredSystems } from '../../drills/measured.ts';
-import { formatTimeLimit, formatPredictedRange as range } from '../../drills/words.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { applyFilter, filterFor } from '../../text/filter.ts';
@@ -10,13 +10,7 @@ import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/chooser.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
-import {
-  describeFaults,
-  describeHealing,
-  drillTargetSystem,
-  toleranceSentences,
-  toleranceText,
-} from './drill-words.ts';
+import { describeFaults, describeHealing, drillTargetSystem, toleranceSentences, toleranceText } from './drill-text.ts';
 import { selectedPlan, targetNames } from './state-drills.ts';
 
 type Menu = Extract<Layer, { kind: 'drills' }>;

@@ -1,14 +1,14 @@
 import { duration, list, plural } from '../../base/format.ts';
-import { formatPredictedRange as range } from '../../drills/words.ts';
+import { formatPredictedRange as range } from '../../drills/format-durations.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
 import { sanitizeText, truncateStart } from '../../text/text.ts';
-import { describeFaults, describeHealing } from '../drills/drill-words.ts';
+import { describeFaults, describeHealing } from '../drills/drill-text.ts';
 import { drillStage, targetNames } from '../drills/state-drills.ts';
 import type { Layer } from '../layers.ts';
 import { logOf } from '../logs/state-logs.ts';
-import { quitWaitText } from './doing.ts';
+import { quitWaitText } from './activity-header.ts';
 import { panelOf } from './panel.ts';
 import type { ScreenModel } from './screen.ts';
 

@@ -12,7 +12,7 @@ import { drawOverview } from '../overview/overview.ts';
 import { panesOf } from '../overview/panes.ts';
 import { refusalOf } from '../past/state-past.ts';
 import { isIntentEnabled, scopesOf } from '../state-keys.ts';
-import { activityHeader, quitWaitText } from './doing.ts';
+import { activityHeader, quitWaitText } from './activity-header.ts';
 import { footerLine } from './footer.ts';
 import { headerLine, reasonLines } from './header.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from './screen.ts';

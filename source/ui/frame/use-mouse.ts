@@ -2,10 +2,10 @@ import { useEffect, useEffectEvent } from 'react';
 import type { MouseAction } from '../../keys/mouse.ts';
 import { withoutNote } from '../connections/state-connections.ts';
 import type { FeatureContext } from '../feature.ts';
+import type { InputQueue } from '../input-queue.ts';
 import { withoutLogMessage } from '../logs/state-logs.ts';
 import type { Mouse } from '../mouse.ts';
 import { focusMouseTarget, reduceClick, reduceWheel } from '../state-mouse.ts';
-import type { InputQueue } from '../turns.ts';
 
 /** Lets the mouse select and scroll. It never triggers an action; only keys do. */
 export function useMouse(

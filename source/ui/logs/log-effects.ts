@@ -2,7 +2,7 @@ import { homedir, tmpdir } from 'node:os';
 import { bytes, count, plural } from '../../base/format.ts';
 import type { Intent } from '../../keys/types.ts';
 import { isSelected } from '../../logs/source-names.ts';
-import { parseTimeInput } from '../../logs/time-words.ts';
+import { parseTimeInput } from '../../logs/time-input.ts';
 import type { LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { StackView } from '../../monitor/types.ts';
 import { closeTop, type ScreenLayout, type UiState } from '../layers.ts';

@@ -1,4 +1,4 @@
-import { sanitizeForTerminal } from '../../logs/harmless.ts';
+import { sanitizeForTerminal } from '../../logs/sanitize.ts';
 import { sourceName } from '../../logs/source-names.ts';
 import type { LogBuffer, LogLevel, LogSource } from '../../logs/types.ts';
 import { displayWidthOf, fitToColumns } from '../../text/cells.ts';

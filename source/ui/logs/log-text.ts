@@ -1,7 +1,7 @@
 import { type AnsiSpan, parseAnsiSpans } from '../../logs/ansi.ts';
-import { sanitizeForTerminal, toSanitizedPieces } from '../../logs/harmless.ts';
+import { parseLogLine } from '../../logs/parse-line.ts';
+import { sanitizeForTerminal, toSanitizedPieces } from '../../logs/sanitize.ts';
 import type { LogBuffer } from '../../logs/types.ts';
-import { parseLogLine } from '../../logs/understand.ts';
 import type { LogDisplayText, StyledRun } from './log-rows.ts';
 import type { LogDisplayOptions } from './log-types.ts';
 

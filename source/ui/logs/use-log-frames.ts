@@ -1,7 +1,7 @@
 import { useEffect, useEffectEvent, useReducer } from 'react';
 import type { LogPipeline } from '../../logs/types.ts';
 import type { Clock } from '../frame/use-view.ts';
-import type { FramePacer } from '../terminal/pace.ts';
+import type { FramePacer } from '../terminal/frame-pacer.ts';
 
 /** Interval for merging new lines into the buffer while the log is hidden; otherwise they would pile up in the queue. */
 const hiddenFlushMs = 1_000;

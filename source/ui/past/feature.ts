@@ -1,7 +1,7 @@
 import { useEffect, useEffectEvent } from 'react';
 import { toProblem } from '../../base/errors.ts';
 import type { Intent } from '../../keys/types.ts';
-import { eventObservedAt } from '../../monitor/moments.ts';
+import { eventObservedAt } from '../../monitor/time-steps.ts';
 import type { RecordingControls, StackView, TimePosition, TimeTravel } from '../../monitor/types.ts';
 import { withNote, withoutNote } from '../connections/state-connections.ts';
 import type { Feature } from '../feature.ts';

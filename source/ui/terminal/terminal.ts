@@ -6,10 +6,10 @@ import {
   disableMouseAndFocusReports,
   type TerminalHandover,
   uiTerminalModes,
-} from '../connections/lend-terminal.ts';
+} from '../connections/terminal-handover.ts';
 import { interceptTerminalReports } from '../listen.ts';
 import type { Mouse } from '../mouse.ts';
-import type { FramePacer } from './pace.ts';
+import type { FramePacer } from './frame-pacer.ts';
 
 /** Why the UI exits. `error` is printed after the terminal is restored. `gone` means there is no terminal to restore. */
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly gone?: true };

@@ -4,13 +4,13 @@ import { expect, test } from 'vitest';
 import { rosterFrom, volumesOf } from '../../../source/actions/profile/roster.ts';
 import { parseComposeFile, servicesOf } from '../../../source/engine/compose/compose-file.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
-import { parsePatroniStoredState, requiredPatroniMembers } from '../../../source/systems/patroni/past.ts';
+import { parsePatroniStoredState, requiredPatroniMembers } from '../../../source/systems/patroni/stored-state.ts';
 import {
   parseSavedSentinelState,
   readSavedSentinelStates,
   requiredRedisServices,
   requiredRedisServicesByRole,
-} from '../../../source/systems/redis/past.ts';
+} from '../../../source/systems/redis/last-master.ts';
 
 const shipped = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
 if (shipped === null) throw new Error('the shipped compose file is none');

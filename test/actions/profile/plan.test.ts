@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadOperableSystems } from '../../../source/actions/operated.ts';
+import { loadOperableSystems } from '../../../source/actions/operable-systems.ts';
 import { isSettling, type ProfileFacts } from '../../../source/actions/profile/facts.ts';
 import { planProfile } from '../../../source/actions/profile/plan.ts';
 import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';

@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
 import type { EventInput } from '../../../source/base/events.ts';
 import type { Backlog } from '../../../source/commands/events/events-backlog.ts';
-import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-tell.ts';
+import { followEvents, formatTimelineLines, printPastEvents } from '../../../source/commands/events/events-print.ts';
 import { eventsJson, eventsText } from '../../../source/commands/events/events-text.ts';
 import { openPipeOutput } from '../../../source/commands/logs/logs-output.ts';
 import type { Discovered } from '../../../source/engine/types.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseArguments } from '../../../source/commands/arguments.ts';
-import { parseSince } from '../../../source/commands/logs/logs-words.ts';
+import { parseSince } from '../../../source/commands/logs/logs-flags.ts';
 
 const now = new Date(2026, 10, 23, 21, 10, 57, 123).getTime();
 const flags = (...argv: string[]) => {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { CommandDependencies } from '../../../source/commands/command-means.ts';
+import type { CommandDependencies } from '../../../source/commands/command-dependencies.ts';
 import { defaultFlags, type Flags } from '../../../source/commands/flags.ts';
 import { watchDrillReports } from '../../../source/commands/recording/recording-drills.ts';
 import { printRecordedDrills } from '../../../source/commands/recording/recording-results.ts';

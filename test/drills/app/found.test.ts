@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { findApps } from '../../../source/drills/app/found.ts';
+import { findApps } from '../../../source/drills/app/discover-apps.ts';
 import { thisMachine } from '../../../source/engine/machine.ts';
 import type { ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { stateFromSnapshot } from '../../actions/fake-means.ts';

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { withRemedies } from '../../../source/drills/app/cures.ts';
+import { withRemedies } from '../../../source/drills/app/remedies.ts';
 import { withStrandedClients } from '../../../source/drills/app/stranded.ts';
 import type { Access, Engine } from '../../../source/engine/types.ts';
 import type { AppResult, StackState } from '../../../source/systems/kit/drills/types.ts';

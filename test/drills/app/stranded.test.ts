@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { peersIn } from '../../../source/engine/processes.ts';
-import { createStrandedClientFinder } from '../../../source/monitor/clients/holding.ts';
+import { createStrandedClientFinder } from '../../../source/monitor/clients/stranded-client-finder.ts';
 import { report } from '../../../source/stack/assess.ts';
 import { describeStrandedClients } from '../../../source/stack/stranded.ts';
 import { details } from '../../helpers/fake-engine.ts';

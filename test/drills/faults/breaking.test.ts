@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { injectFaults } from '../../../source/drills/faults/breaking.ts';
+import { injectFaults } from '../../../source/drills/faults/inject-faults.ts';
 import { openJournal } from '../../../source/drills/journal/journal.ts';
 import { startSafetyNet } from '../../../source/drills/journal/safety.ts';
 import { createDrillRecorder } from '../../../source/drills/recorder.ts';

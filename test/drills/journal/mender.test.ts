@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import { createUndoHandler } from '../../../source/drills/journal/mender.ts';
+import { createUndoHandler } from '../../../source/drills/journal/undo-dispatcher.ts';
 import type { Access, Engine } from '../../../source/engine/types.ts';
 import type { JournalEntry, Undo } from '../../../source/systems/kit/drills/types.ts';
 import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore-undo.ts';

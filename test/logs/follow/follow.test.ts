@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Engine } from '../../../source/engine/types.ts';
 import { followContainer, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
-import { createReadThrottle } from '../../../source/logs/follow/follow-turns.ts';
+import { createReadThrottle } from '../../../source/logs/follow/follow-throttle.ts';
 import { createFakeLogStore } from '../fake-log-store.ts';
 import { frame } from '../frame.ts';
 

@@ -1,4 +1,4 @@
-import type { Discovery } from '../../../source/systems/find/finding.ts';
+import type { Discovery } from '../../../source/systems/find/discovery-types.ts';
 
 /** Discovery rules that match no container. */
 export const undiscoverable: Discovery = {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { activeServersOf, parseStats } from '../../../source/systems/haproxy/claim.ts';
+import { activeServersOf, parseStats } from '../../../source/systems/haproxy/parse-stats.ts';
 
 const csv = `# pxname,svname,qcur,scur,status,bck,type,check_status,check_code,desc,
 web,FRONTEND,,3,OPEN,,0,,,,

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkOutputPath, writeFileAtomically } from '../../../source/systems/kit/whole-file.ts';
+import { checkOutputPath, writeFileAtomically } from '../../../source/systems/kit/atomic-file.ts';
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'paws-whole-'));

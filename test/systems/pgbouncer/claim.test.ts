@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parsePgbouncer } from '../../../source/systems/pgbouncer/claim.ts';
+import { parsePgbouncer } from '../../../source/systems/pgbouncer/parse-status.ts';
 
 const console = { database: 'pgbouncer', user: 'pgbouncer', cl_active: 1 };
 

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { Access, ContainerDetails, Engine } from '../../../source/engine/types.ts';
 import { pgbouncerDiscovery } from '../../../source/systems/pgbouncer/find.ts';
-import { findPooledRoutes } from '../../../source/systems/pgbouncer/through.ts';
+import { findPooledRoutes } from '../../../source/systems/pgbouncer/pooled-routes.ts';
 import { type PostgresServer, postgresPassword, startPostgres } from '../../helpers/postgres-server.ts';
 import { createProxyOperator } from '../../helpers/proxy-actions.ts';
 import { connectTo, startPgbouncer } from '../../helpers/proxy-servers.ts';

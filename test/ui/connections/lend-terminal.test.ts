@@ -1,7 +1,11 @@
 import { PassThrough } from 'node:stream';
 import type { ReadStream } from 'node:tty';
 import { expect, test } from 'vitest';
-import { createTerminalHandover, type Suspend, uiTerminalModes } from '../../../source/ui/connections/lend-terminal.ts';
+import {
+  createTerminalHandover,
+  type Suspend,
+  uiTerminalModes,
+} from '../../../source/ui/connections/terminal-handover.ts';
 import { createTerminalEmulator } from '../../helpers/emulator.ts';
 
 /** Creates a terminal handover that records each step and runs on an emulated terminal. */

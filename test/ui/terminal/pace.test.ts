@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createFramePacer } from '../../../source/ui/terminal/pace.ts';
+import { createFramePacer } from '../../../source/ui/terminal/frame-pacer.ts';
 
 const statusQuery = '\x1b[5n';
 const statusReply = '\x1b[0n';

@@ -1,8 +1,8 @@
 import { StackError } from '../../../base/errors.ts';
 import type { EtcdProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { parseStatus } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
+import { parseStatus } from '../ask/responses.ts';
 
 const statusTimeoutMs = 1_000;
 /** etcd itself limits the transfer to one election timeout, 1 s by default. */

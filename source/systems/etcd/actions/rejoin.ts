@@ -8,7 +8,7 @@ import { isDataInside } from '../../kit/data-inside.ts';
 import { previewOf, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionContext, ActionDependencies, ActionRunContext } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
-import { parseEtcdMemberList } from '../ask/answers.ts';
+import { parseEtcdMemberList } from '../ask/responses.ts';
 import { etcdDiscovery } from '../find.ts';
 import { callEtcd } from './space.ts';
 

@@ -5,9 +5,9 @@ import type { Writable } from 'node:stream';
 import { StackError } from '../../../base/errors.ts';
 import { bytes } from '../../../base/format.ts';
 import { respondingMembers } from '../../kit/actions/targets.ts';
+import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, previewOf, refusedPreview } from '../../kit/preview.ts';
 import type { Action, StackState } from '../../kit/types.ts';
-import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/whole-file.ts';
 import type { EtcdGateway } from '../ask/gateway.ts';
 
 /** A member that sends no data for this long is considered hung, in ms. */

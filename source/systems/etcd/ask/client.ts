@@ -7,8 +7,8 @@ import { createPersistentProbe, type ProbeConnection, subjectOf } from '../../ki
 import { nullOnFailure } from '../../kit/deadline.ts';
 import { codeOf, failure, messageOf, missingPasswordError, socketFailure } from '../../kit/failures.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { memberListIntervalMs, parseEtcdMemberList, parseStatus } from './answers.ts';
 import { checkTcpConnect, type ManagedChannel, openChannel } from './channel.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseStatus } from './responses.ts';
 
 /** Token refresh interval. etcd's auth tokens expire after 5 minutes. */
 const tokenRefreshMs = 240_000;

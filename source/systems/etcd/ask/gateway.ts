@@ -1,12 +1,12 @@
 import { countdown } from '../../../base/countdown.ts';
 import { StackError } from '../../../base/errors.ts';
-import { timeoutMultiplier } from '../../../base/patience.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { failure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
 import { type HttpJsonResponse, openJsonClient } from '../../kit/http.ts';
-import { gatewayErrorText, toGatewayError } from './answers.ts';
+import { gatewayErrorText, toGatewayError } from './responses.ts';
 
 export type EtcdGateway = {
   readonly subject: string;

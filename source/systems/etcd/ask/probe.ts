@@ -5,7 +5,7 @@ import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { memberListIntervalMs, parseEtcdMemberList, parseStatus, toGatewayError } from './answers.ts';
+import { memberListIntervalMs, parseEtcdMemberList, parseStatus, toGatewayError } from './responses.ts';
 
 /**
  * Opens a probe that fetches one etcd member's status on every poll and its member list every 5 s. Both are local

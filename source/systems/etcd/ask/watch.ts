@@ -2,8 +2,8 @@ import { mostFrequent } from '../../../base/members.ts';
 import type { PushNotification } from '../../../base/push.ts';
 import type { Access } from '../../../engine/types.ts';
 import type { LeaderKeyWatch } from '../../patroni/ask/watch-leader-key.ts';
-import { parseStatus } from './answers.ts';
 import { type EtcdGateway, openEtcdGateway } from './gateway.ts';
+import { parseStatus } from './responses.ts';
 
 const pollIntervalMs = 100;
 const deadlineMs = 300;

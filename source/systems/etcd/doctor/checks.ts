@@ -1,9 +1,9 @@
 import { bytes, duration, list, plural } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { probeResultsOf } from '../../kit/facts-seen.ts';
+import { probeResultsOf } from '../../kit/facts-state.ts';
 import { etcdRejoinRemedy } from '../../kit/restart-causes.ts';
-import type { EtcdFacts } from './examined.ts';
+import type { EtcdFacts } from './facts.ts';
 
 const docs = 'https://etcd.io/docs/v3.5';
 

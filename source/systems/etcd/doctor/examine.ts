@@ -2,14 +2,14 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access, ContainerDetails, Engine } from '../../../engine/types.ts';
 import { commandsOf, optionValue } from '../../find/command.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
+import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
-import { parseEtcdMemberList } from '../ask/answers.ts';
 import { openEtcdGateway } from '../ask/gateway.ts';
-import type { EtcdFacts } from './examined.ts';
+import { parseEtcdMemberList } from '../ask/responses.ts';
+import type { EtcdFacts } from './facts.ts';
 
 /** With fewer fsyncs than this, a single slow one at startup would determine the 99th percentile. */
 const minFsyncSamples = 100;

@@ -3,8 +3,8 @@ import type { Report } from '../../../stack/report.ts';
 import type { ConnectionStringsBuilder } from '../connection-parts.ts';
 import type { Action, ActionChoice, ActionDependencies, ActionRunContext, StackState } from '../types.ts';
 import type { SystemConsole } from './console.ts';
-import type { ScaleDownRules } from './leaving.ts';
 import type { RestartRequirements } from './needed.ts';
+import type { ScaleDownRules } from './scale-down.ts';
 
 /** Describes how a system is operated and how that affects its clients. A system omits the parts it does not support. */
 export type Operations = {

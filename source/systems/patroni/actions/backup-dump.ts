@@ -1,9 +1,9 @@
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
+import { writeFileAtomically } from '../../kit/atomic-file.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
-import { writeFileAtomically } from '../../kit/whole-file.ts';
-import { createDumpScanner, type DumpSummary } from './dump-facts.ts';
+import { createDumpScanner, type DumpSummary } from './dump-summary.ts';
 import { execOnLeader, lastErrorLine, type PostgresLeader } from './postgres-leader.ts';
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */

@@ -2,11 +2,11 @@ import { basename } from 'node:path';
 import { StackError } from '../../../base/errors.ts';
 import { bytes, list, sanitizeLine } from '../../../base/format.ts';
 import type { Dump } from '../../kit/actions/operations.ts';
+import { checkOutputPath, resolveUserPath } from '../../kit/atomic-file.ts';
 import { cancelChoice, cancelledMessage, previewOf, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionChoice, StackState } from '../../kit/types.ts';
-import { checkOutputPath, resolveUserPath } from '../../kit/whole-file.ts';
 import { dumpArgv, dumpLeader } from './backup-dump.ts';
-import type { DumpSummary } from './dump-facts.ts';
+import type { DumpSummary } from './dump-summary.ts';
 import { findPostgresLeader } from './postgres-leader.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };

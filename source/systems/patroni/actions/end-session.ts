@@ -6,7 +6,7 @@ import { textOf, textOrNull } from '../../kit/fields.ts';
 import { cancelChoice, previewOf, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, Target } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
-import { queryPostgresOnce } from '../ask/ask-once.ts';
+import { queryPostgresOnce } from '../ask/query-once.ts';
 import { patroniConnectionTo } from './rest.ts';
 import { patroniUnavailableReason } from './restart.ts';
 

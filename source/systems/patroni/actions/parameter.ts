@@ -1,6 +1,6 @@
 import type { Access } from '../../../engine/types.ts';
 import { listOf, textOf } from '../../kit/fields.ts';
-import { queryPostgresOnce } from '../ask/ask-once.ts';
+import { queryPostgresOnce } from '../ask/query-once.ts';
 
 /** A configuration parameter of one Postgres server (PostgreSQL documentation, view pg_settings). */
 export type PostgresParameter = {

@@ -3,7 +3,7 @@ import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { StackError } from '../../../base/errors.ts';
-import { createDumpScanner, type DumpSummary } from './dump-facts.ts';
+import { createDumpScanner, type DumpSummary } from './dump-summary.ts';
 
 /** Opens a dump for reading, and decompresses it if it has a gzip header, regardless of the file name. */
 async function openDump(path: string): Promise<Readable> {

@@ -1,6 +1,6 @@
 import { addAbortSignal } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import type { DumpSummary } from './dump-facts.ts';
+import type { DumpSummary } from './dump-summary.ts';
 import { execOnLeader } from './postgres-leader.ts';
 import { temporaryNamePattern } from './restore-names.ts';
 import { queryJson, type RestoreServer } from './restore-psql.ts';

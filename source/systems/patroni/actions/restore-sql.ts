@@ -1,6 +1,7 @@
 /** Input for the SQL scripts around the dump. They are built as latin1, like the dump's lines, and returned as bytes. */
-import type { DumpDatabase, DumpSummary } from './dump-facts.ts';
+
 import { namesInStatement, quoteName, quoteText } from './dump-statements.ts';
+import type { DumpDatabase, DumpSummary } from './dump-summary.ts';
 import { asDumpText } from './restore-edit.ts';
 import { incompleteRestoreSetting, isTemporaryName, restoreNames } from './restore-names.ts';
 import type { RestoreServerInfo } from './restore-server.ts';

@@ -3,8 +3,8 @@ import type { Access, Endpoint } from '../../../engine/types.ts';
 import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
 import type { Probe } from '../../kit/probe.ts';
+import { findSessionBlockers } from './postgres-blockers.ts';
 import { classifyPostgresError, openPostgresClient, type PostgresClient } from './postgres-client.ts';
-import { findSessionBlockers } from './postgres-held.ts';
 import {
   initialRateState,
   type PostgresRow,

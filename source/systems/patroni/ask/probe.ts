@@ -1,6 +1,6 @@
 import { countdown } from '../../../base/countdown.ts';
 import { memberAt } from '../../../base/members.ts';
-import { timeoutMultiplier } from '../../../base/patience.ts';
+import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { PatroniCluster, PatroniHistoryEntry, PatroniProbeResult, PatroniSettings } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';

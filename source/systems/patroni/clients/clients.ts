@@ -1,8 +1,8 @@
 import { memberAt } from '../../../base/members.ts';
-import { logText } from '../../kit/facts-lines.ts';
+import { logText } from '../../kit/facts-logs.ts';
 import type { ClientQueries } from '../../kit/sessions.ts';
-import { postgresClientRemedies } from './cures.ts';
 import { explainSessionQuery, fetchFullQuery } from './explain.ts';
+import { postgresClientRemedies } from './remedies.ts';
 import { openSessionsProbe } from './sessions.ts';
 
 /** A client that still reads from a former leader after this long probably does so on purpose. */

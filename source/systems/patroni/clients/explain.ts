@@ -5,8 +5,8 @@ import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { codeOf, failure } from '../../kit/failures.ts';
 import { textOf } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
-import { queryPostgresOnce } from '../ask/ask-once.ts';
 import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
+import { queryPostgresOnce } from '../ask/query-once.ts';
 import { isTruncatedSql } from './sessions.ts';
 
 const fullStatementQuery = `

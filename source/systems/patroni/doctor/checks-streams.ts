@@ -1,7 +1,7 @@
 import { clip } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { nonStreamingReplicas } from '../../kit/facts-lines.ts';
+import { nonStreamingReplicas } from '../../kit/facts-logs.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
 import { findRestartCause } from '../../kit/restart-causes.ts';
 

@@ -1,6 +1,6 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { probeResultsOf } from '../../kit/facts-seen.ts';
+import { probeResultsOf } from '../../kit/facts-state.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 import type { PatroniFacts } from './examined.ts';
 

@@ -2,7 +2,7 @@ import { bytes, duration, list } from '../../../base/format.ts';
 import type { PatroniSettings } from '../../../base/usage.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { clientBlockingProblems, memberCountOf, probeResultsOf } from '../../kit/facts-seen.ts';
+import { clientBlockingProblems, memberCountOf, probeResultsOf } from '../../kit/facts-state.ts';
 import { isFields } from '../../kit/fields.ts';
 import { parseSettings } from '../ask/settings.ts';
 import type { PatroniFacts } from './examined.ts';

@@ -2,9 +2,9 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
-import { doctorQueryTimeoutMs } from '../../kit/facts-unread.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, isFields, listOf, numberOrNull, textOf, textOrNull } from '../../kit/fields.ts';
+import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
 import type { PatroniFacts } from './examined.ts';
 

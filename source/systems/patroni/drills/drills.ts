@@ -13,7 +13,7 @@ import {
 } from '../../kit/drills/breakable.ts';
 import type { StackState } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
-import { adaptPatroniDrill } from './fit.ts';
+import { adaptPatroniDrill } from './adapt.ts';
 import { predictPatroni, readOnlyByMs } from './predict.ts';
 import { patroniSettings } from './settings.ts';
 

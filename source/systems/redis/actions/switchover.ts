@@ -15,7 +15,7 @@ import {
   readSentinelReplicas,
   replicationOf,
 } from './nodes.ts';
-import { mastersAmong, readPriorities, restoreReplicaPriorities } from './settle.ts';
+import { mastersAmong, readPriorities, restoreReplicaPriorities } from './switchover-cleanup.ts';
 
 /** A Sentinel asks a replica for its INFO every 10 s (redis src/sentinel.c, sentinel_info_period). */
 const sentinelRefreshTimeoutMs = 15_000;

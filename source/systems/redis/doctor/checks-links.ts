@@ -1,6 +1,6 @@
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { unlinkedRedisNodes } from '../../kit/facts-lines.ts';
+import { unlinkedRedisNodes } from '../../kit/facts-logs.ts';
 import type { RestartCause } from '../../kit/restart-causes.ts';
 import { diagnoseFromLog } from '../../patroni/doctor/checks-streams.ts';
 

@@ -1,7 +1,7 @@
 import { list } from '../../../base/format.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { clientBlockingProblems, memberCountOf, probeResultsOf, replicatedRedis } from '../../kit/facts-seen.ts';
+import { clientBlockingProblems, memberCountOf, probeResultsOf, replicatedRedis } from '../../kit/facts-state.ts';
 import type { RedisFacts } from './examined.ts';
 
 const replication = 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/';

@@ -1,6 +1,6 @@
 import type { Access } from '../../../engine/types.ts';
-import { doctorQueryTimeoutMs } from '../../kit/facts-unread.ts';
 import { fieldsOf, textOf } from '../../kit/fields.ts';
+import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { parseInfo } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
 import { fieldsOfReply } from '../sentinel/probe.ts';

@@ -3,7 +3,7 @@ import { duration, list } from '../../../base/format.ts';
 import { memberAt, mostFrequent } from '../../../base/members.ts';
 import type { DoctorFacts } from '../../../doctor/facts-types.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
-import { probeResultsOf } from '../../kit/facts-seen.ts';
+import { probeResultsOf } from '../../kit/facts-state.ts';
 import type { SentinelFacts } from './examined.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';

@@ -1,7 +1,7 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
-import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/facts-unread.ts';
 import { type Fields, fieldsOf, listOf, numberOf, textOf } from '../../kit/fields.ts';
+import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';

@@ -1,5 +1,5 @@
 import { list } from '../../../base/format.ts';
-import type { ScaleDownRules } from '../../kit/actions/leaving.ts';
+import type { ScaleDownRules } from '../../kit/actions/scale-down.ts';
 
 /** When Redis nodes or Sentinels are removed, the remaining Sentinels must be reset, or they count them as down forever. */
 export const sentinelLeaving: ScaleDownRules = {

@@ -5,7 +5,7 @@ import { numberOf } from '../../kit/fields.ts';
 import type { ActionDependencies } from '../../kit/types.ts';
 import { pollUntil } from '../../kit/until.ts';
 import { nodeAt, openRedisNodes, readSentinelMasterAddress, replicationOf } from '../actions/nodes.ts';
-import { mastersAmong } from '../actions/settle.ts';
+import { mastersAmong } from '../actions/switchover-cleanup.ts';
 import { readSoleMasterName } from './failover.ts';
 import { fieldsOfReply } from './probe.ts';
 

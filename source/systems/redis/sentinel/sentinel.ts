@@ -6,7 +6,7 @@ import { sentinelDiscovery } from '../find.ts';
 import { sentinelPeerReports } from '../pane.ts';
 import { sentinelChanges, sentinelMeaning } from './changes.ts';
 import type { SentinelFacts } from './examined.ts';
-import { sentinelMetrics } from './figures.ts';
+import { sentinelMetrics } from './metrics.ts';
 import { assessSentinel, type SentinelConsensus } from './rules.ts';
 
 type Sentinel = {
@@ -31,7 +31,7 @@ export const sentinel: System<Sentinel> = {
   figures: sentinelMetrics,
   hearsay: sentinelPeerReports,
   probes: { sentinel: async () => (await import('./probe.ts')).openSentinelProbe },
-  keep: async (emit) => (await import('./keep.ts')).subscribeToSentinels(emit),
+  keep: async (emit) => (await import('./subscriptions.ts')).subscribeToSentinels(emit),
   operations: async () => (await import('./operations.ts')).operations,
   // Sentinels learn of a new master from their peers' messages, sent every 2 s (sentinel.c, SENTINEL_PUBLISH_PERIOD).
   belated: { ms: 3_000 },
@@ -48,7 +48,9 @@ export const sentinel: System<Sentinel> = {
       does: (memberNames) => `Hands the master's role of ${memberNames} over as planned: writes wait, nothing is lost.`,
       handsOver: true,
       dated: 'ours',
-      undo: async (_, { access }) => [await (await import('../actions/settle.ts')).redisSwitchoverUndo(access)],
+      undo: async (_, { access }) => [
+        await (await import('../actions/switchover-cleanup.ts')).redisSwitchoverUndo(access),
+      ],
       async run(_, { access, note }) {
         const onStep = ({ at, text }: { readonly at: number; readonly text: string }) => note('paws-top', text, at);
         return (await import('../actions/switchover.ts')).switchOverRedis({ access, candidate: null, onStep });

@@ -1,7 +1,7 @@
 import type { IMemberListResponse, IStatusResponse } from 'etcd3';
 import { expect, test } from 'vitest';
-import { parseEtcdMemberList, parseStatus } from '../../../../source/systems/etcd/ask/answers.ts';
 import { openEtcdProbe } from '../../../../source/systems/etcd/ask/probe.ts';
+import { parseEtcdMemberList, parseStatus } from '../../../../source/systems/etcd/ask/responses.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
 

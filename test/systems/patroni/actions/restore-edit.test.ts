@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { createDumpScanner } from '../../../../source/systems/patroni/actions/dump-facts.ts';
+import { createDumpScanner } from '../../../../source/systems/patroni/actions/dump-summary.ts';
 import { createDumpEditor } from '../../../../source/systems/patroni/actions/restore-edit.ts';
 import { restoreVersionProblem } from '../../../../source/systems/patroni/actions/restore-file.ts';
 import { prepareScript, type RestorePlan, swapScript } from '../../../../source/systems/patroni/actions/restore-sql.ts';

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
-import { createPatroniConfigUndo, undoPatroniConfigChange } from '../../../../source/systems/patroni/actions/settle.ts';
+import {
+  createPatroniConfigUndo,
+  undoPatroniConfigChange,
+} from '../../../../source/systems/patroni/actions/config-undo.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';

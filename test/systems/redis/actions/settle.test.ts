@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { cleanUpRedisSwitchover, redisSwitchoverUndo } from '../../../../source/systems/redis/actions/settle.ts';
+import {
+  cleanUpRedisSwitchover,
+  redisSwitchoverUndo,
+} from '../../../../source/systems/redis/actions/switchover-cleanup.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 

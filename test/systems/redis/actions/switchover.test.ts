@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest';
-import { cleanUpRedisSwitchover, redisSwitchoverUndo } from '../../../../source/systems/redis/actions/settle.ts';
 import { switchOverRedis } from '../../../../source/systems/redis/actions/switchover.ts';
+import {
+  cleanUpRedisSwitchover,
+  redisSwitchoverUndo,
+} from '../../../../source/systems/redis/actions/switchover-cleanup.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
 
 test('pauses writes from before the failover until the old master is a replica, then restores the priorities', async () => {

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import type { Access } from '../../../../source/engine/types.ts';
-import { subscribeToSentinels } from '../../../../source/systems/redis/sentinel/keep.ts';
+import { subscribeToSentinels } from '../../../../source/systems/redis/sentinel/subscriptions.ts';
 import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';

@@ -1,0 +1,25 @@
+import { StackError } from '../base/errors.ts';
+import type { ActionRunContext } from '../systems/kit/types.ts';
+import { loadOperableSystems } from './operable-systems.ts';
+
+/** Long enough for containers to start, a leader election, replicas to stream, and Sentinel's 30 s TILT mode to end. */
+const healthyTimeoutMs = 180_000;
+
+/** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
+export async function waitForStackHealthy({ means, signal }: ActionRunContext, since: number): Promise<void> {
+  const recoveryChecks = (await loadOperableSystems()).flatMap(({ asleep }) => asleep?.dazed ?? []);
+  const waitOptions = { deadlineMs: healthyTimeoutMs, what: 'everything is ok', signal };
+  try {
+    await means.until(
+      ({ snapshot, report }) =>
+        snapshot.at >= since &&
+        report.verdict.level === 'ok' &&
+        !recoveryChecks.some((isRecovering) => isRecovering(report)),
+      waitOptions,
+    );
+  } catch (error) {
+    const reason = means.seen()?.report.verdict.reasons[0]?.text;
+    if (!(error instanceof StackError) || error.kind !== 'timeout' || reason === undefined) throw error;
+    throw new StackError('timeout', `${error.message}: ${reason}`, { cause: error });
+  }
+}

@@ -1,0 +1,102 @@
+import { StackError } from '../base/errors.ts';
+import {
+  type ComposeProject,
+  createComposeRunner,
+  findCompose,
+  openComposeProject,
+} from '../engine/compose/compose.ts';
+import { composeFilesFromLabels } from '../engine/compose/compose-files.ts';
+import { connectEngine } from '../engine/connect.ts';
+import { engineTools } from '../engine/setup/setup.ts';
+import type { ContainerDetails } from '../engine/types.ts';
+import { survey } from '../systems/find/survey.ts';
+import type { DrillMonitor } from '../systems/kit/drills/types.ts';
+import type { ActionDependencies } from '../systems/kit/types.ts';
+import { openActionJournal } from './action-journal.ts';
+import { filterConnectionsByCluster } from './cluster-connections.ts';
+import { createHealDependencies } from './stack/healing.ts';
+
+export type ActionDependenciesOptions = {
+  /** The value of `--host`; null to auto-detect the engine. */
+  readonly host: string | null;
+  readonly env: NodeJS.ProcessEnv;
+  readonly project: string;
+  /** The value of `--cluster`; null if the stack has one cluster per system. */
+  readonly cluster: string | null;
+  /** The value of `--compose-file`; null to use the file in the containers' labels, or else the shipped one. */
+  readonly composeFile: string | null;
+  /** The command line that starts another instance of this program. */
+  readonly program: readonly string[];
+  /** Opens the monitor; `close` stops it. */
+  readonly openWatch: () => Promise<DrillMonitor>;
+};
+
+/** Opens a new engine connection and monitor, and returns the dependencies that actions need. */
+export async function openActionDependencies(
+  options: ActionDependenciesOptions,
+): Promise<{ readonly means: ActionDependencies; readonly close: () => Promise<void> }> {
+  const { host, env, project, cluster, openWatch, program } = options;
+  const engine = await connectEngine({ host, env });
+  const watch = await openWatch();
+  const { cli, run } = engineTools(engine, { env });
+  const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
+
+  const means: ActionDependencies = {
+    engine,
+    env,
+    project,
+    cli,
+    access: async () =>
+      filterConnectionsByCluster(
+        cluster,
+        (await survey(engine, await engine.list(), { project })).access,
+        watch.latest(),
+      ),
+    containers,
+    seen: () => watch.latest(),
+    async until(fulfilled, { deadlineMs, what, signal }) {
+      const state = await watch.until(fulfilled, deadlineMs, signal);
+      if (state === null) throw new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`);
+      return state;
+    },
+    async compose() {
+      const found = await findCompose(run);
+      if (found === null)
+        throw new StackError(
+          'precondition',
+          'there is no Compose v2 here, which makes and starts containers: install it (docker-compose-plugin)',
+        );
+      const file = await resolveComposeProject(options, await containers());
+      return {
+        project: file,
+        with: (profiles) => createComposeRunner(run, { ...found, project: file, env, profiles }),
+      };
+    },
+    ...openActionJournal({ env, project, host, engine: engine.address, program, ...createHealDependencies(env) }),
+  };
+  return {
+    means,
+    async close() {
+      engine.close();
+      await watch.stop();
+    },
+  };
+}
+
+/** Opens the given compose file, else the files in the containers' labels, else the shipped one. @throws StackError */
+export async function resolveComposeProject(
+  { composeFile, env, project }: Pick<ActionDependenciesOptions, 'composeFile' | 'env' | 'project'>,
+  [container]: readonly ContainerDetails[],
+): Promise<ComposeProject> {
+  if (container?.labels['com.docker.swarm.task.name'] !== undefined) {
+    throw new StackError('precondition', `"${project}" is a stack of Swarm, which Compose cannot change`);
+  }
+  if (composeFile !== null || container === undefined) return openComposeProject({ project, env, composeFile });
+  const files = composeFilesFromLabels(container.labels);
+  if (files === null) {
+    throw new StackError('precondition', `the containers of "${project}" do not say which compose file made them`);
+  }
+  return openComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {
+    throw error instanceof StackError ? new StackError('precondition', error.message, { cause: error }) : error;
+  });
+}

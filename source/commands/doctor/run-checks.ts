@@ -1,0 +1,31 @@
+import { checks } from '../../doctor/checks.ts';
+import { diagnose } from '../../doctor/doctor.ts';
+import { readDoctorFacts } from '../../doctor/doctor-facts.ts';
+import type { DoctorFacts } from '../../doctor/facts-types.ts';
+import { connectEngine } from '../../engine/connect.ts';
+import type { Diagnosis } from '../../systems/kit/check.ts';
+import { resolveComposeProject } from '../action-dependencies.ts';
+import type { Flags } from '../flags.ts';
+
+/** Runs all doctor checks on its own connection. @throws StackError only if the engine's responses are malformed */
+export async function runDoctorChecks(options: {
+  readonly flags: Flags;
+  readonly env: NodeJS.ProcessEnv;
+  /** null selects the stack with the most members. */
+  readonly project: string | null;
+  readonly seen: () => Promise<DoctorFacts['seen']>;
+}): Promise<Diagnosis> {
+  const { flags, env, project, seen } = options;
+  const host = flags.host ?? null;
+  const composeFile = flags.composeFile ?? null;
+  const startedAt = performance.now();
+  const facts = await readDoctorFacts({
+    host,
+    env,
+    project,
+    connect: () => connectEngine({ host, env }),
+    seen,
+    compose: (containers, stack) => resolveComposeProject({ composeFile, env, project: stack ?? 'paws' }, containers),
+  });
+  return diagnose(facts, checks, { at: Date.now(), tookMs: performance.now() - startedAt });
+}

@@ -1,0 +1,101 @@
+import type { App } from '../../base/app.ts';
+import { findApps } from '../../drills/app/discover-apps.ts';
+import { createDrillRunner, type DrillRunner } from '../../drills/drilling.ts';
+import { connectEngine } from '../../engine/connect.ts';
+import { ensureNettools } from '../../engine/nettools.ts';
+import type { Monitor } from '../../monitor/types.ts';
+import { loadProjectConfig } from '../../systems/find/project-config.ts';
+import { survey } from '../../systems/find/survey.ts';
+import type { DrillMonitor, StackState } from '../../systems/kit/drills/types.ts';
+import { filterConnectionsByCluster } from '../cluster-connections.ts';
+
+export type OpenDrillContextOptions = {
+  /** The value of `--host`; null to auto-detect the engine. */
+  readonly host: string | null;
+  readonly env: NodeJS.ProcessEnv;
+  readonly project: string;
+  /** The value of `--cluster`; null if the stack has one cluster per system. */
+  readonly cluster: string | null;
+  /** Returns the stack's current state. */
+  readonly seen: () => StackState | null;
+  /** Opens a monitor that polls faster than the UI's. */
+  readonly openWatch: () => Promise<DrillMonitor>;
+  /** The command line that starts another instance of this program. */
+  readonly program: readonly string[];
+};
+
+/** Opens a new engine connection and returns the context that drills run in. */
+export async function openDrillContext(options: OpenDrillContextOptions): Promise<{
+  readonly drilling: DrillRunner;
+  /** Returns the applications in the project's configuration, or else the auto-discovered ones. */
+  readonly apps: () => Promise<readonly App[]>;
+  /** Returns only the applications in the project's configuration. */
+  readonly namedApps: () => Promise<readonly App[]>;
+  readonly close: () => void;
+}> {
+  const { host, env, project, cluster, seen, openWatch, program } = options;
+  const engine = await connectEngine({ host, env });
+  const configuredApps = async (): Promise<readonly App[]> => {
+    if (engine.listed !== undefined) return engine.listed.apps;
+    const all = await engine.list();
+    const own = all.filter(({ container }) => container.project === project);
+    return (await loadProjectConfig(own, all))?.apps ?? [];
+  };
+  const drilling = createDrillRunner({
+    ground: {
+      engine,
+      openWatch,
+      apps: configuredApps,
+      project,
+      host,
+      env,
+      survey: async () =>
+        filterConnectionsByCluster(cluster, (await survey(engine, await engine.list(), { project })).access, seen()),
+    },
+    deadManArgv: [...program, 'heal', '--dead-man'],
+    ensureNettools: (onStep) => ensureNettools({ engine, env, project, onStep }),
+  });
+  return {
+    drilling,
+    namedApps: configuredApps,
+    async apps() {
+      const own = await configuredApps();
+      const now = seen();
+      return own.length > 0 || now === null ? own : findApps(now, engine);
+    },
+    close: () => engine.close(),
+  };
+}
+
+/** Starts the monitor and wraps it in the `DrillMonitor` interface that drills use. */
+export function watchOf(monitor: Monitor): DrillMonitor {
+  const { store } = monitor;
+  monitor.start();
+  const latest = (): StackState | null => store.get();
+
+  return {
+    latest,
+    refresh: () => monitor.refresh(),
+    stop: () => monitor.stop(),
+    until(fulfilled, deadlineMs, signal) {
+      return new Promise((resolve, reject) => {
+        const settle = (finish: () => void): void => {
+          clearTimeout(timer);
+          unsubscribe();
+          signal?.removeEventListener('abort', aborted);
+          finish();
+        };
+        const check = (): void => {
+          const seen = latest();
+          if (seen !== null && fulfilled(seen)) settle(() => resolve(seen));
+        };
+        const aborted = () => settle(() => reject(signal?.reason));
+        const timer = setTimeout(() => settle(() => resolve(null)), deadlineMs);
+        const unsubscribe = store.subscribe(check);
+        if (signal?.aborted) return aborted();
+        signal?.addEventListener('abort', aborted, { once: true });
+        check();
+      });
+    },
+  };
+}

@@ -1,0 +1,32 @@
+import { createEventAttributor } from '../../drills/journal/attribution.ts';
+import { openFaultLog } from '../../drills/journal/fault-log.ts';
+import { followDrills } from '../../drills/journal/follow-drills.ts';
+import type { Monitor } from '../../monitor/types.ts';
+import { systemOf } from '../../systems/by-system.ts';
+
+/**
+ * Adds the drills and actions of any process to a monitor's timeline, until this process exits. Returns a lookup that
+ * uses the fault journal to find the drill or action that caused a change.
+ */
+export function trackDrillsOnTimeline({
+  env,
+  monitor,
+  project: named,
+}: {
+  readonly env: NodeJS.ProcessEnv;
+  readonly monitor: Monitor;
+  /** The value of `--project`; null for the monitored stack. */
+  readonly project: string | null;
+}): ReturnType<typeof createEventAttributor> {
+  const currentSnapshot = () => monitor.store.get()?.snapshot ?? null;
+  const project = () => named ?? currentSnapshot()?.stack ?? '';
+  const log = openFaultLog(env, project);
+  followDrills({
+    env,
+    project,
+    log,
+    tell: (event) => monitor.tell(event),
+    systemOf: (member) => systemOf(currentSnapshot(), member),
+  });
+  return createEventAttributor(log);
+}

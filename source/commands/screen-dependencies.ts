@@ -1,0 +1,241 @@
+import type { Access } from '../engine/types.ts';
+import type { LogPipeline } from '../logs/types.ts';
+import { createTimeTravel } from '../monitor/travel.ts';
+import type { Monitor } from '../monitor/types.ts';
+import { systemOf } from '../systems/by-system.ts';
+import type { Doctor } from '../systems/kit/check.ts';
+import type { DrillMonitor, Drills, JournalEntry } from '../systems/kit/drills/types.ts';
+import type { Action, ActionController } from '../systems/kit/types.ts';
+import type { UiDependencies } from '../ui/dependencies.ts';
+import { terminalNotificationKinds } from './flag-table.ts';
+import type { Flags } from './flags.ts';
+import { createScreenRecording, endRecording } from './recording/screen-recording.ts';
+
+export type ScreenDependenciesOptions = {
+  readonly flags: Flags;
+  readonly env: NodeJS.ProcessEnv;
+  readonly program: readonly string[];
+  /** The paws-top version. */
+  readonly version: string;
+  readonly monitor: Monitor;
+  /** Faults that an earlier run left behind. */
+  readonly left: readonly JournalEntry[];
+  readonly openWatch: (flags: Flags) => Promise<DrillMonitor>;
+};
+
+export type ScreenDependencies = {
+  readonly means: Partial<UiDependencies>;
+  readonly notify: (typeof terminalNotificationKinds)[number] | null;
+  readonly mouse: boolean;
+  /** Stops background work when the TUI exits, and prints the outcome. */
+  readonly close: (print: (line: string) => void) => Promise<void>;
+};
+
+/** Creates the TUI's features other than monitoring. Each loads its modules and connects on first use. */
+export async function createScreenDependencies(options: ScreenDependenciesOptions): Promise<ScreenDependencies> {
+  const { flags, env, monitor, version } = options;
+  (await import('../base/warnings.ts')).redirectWarnings((text) =>
+    monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'warning', text }),
+  );
+  const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
+  const drills = flags.readOnly ? null : await createScreenDrills(options);
+  let logs: LogPipeline | null = null;
+  const recording = createScreenRecording({ env, store: monitor.store, project, version, now: Date.now });
+  const notify = terminalNotificationKinds.find((notice) => flags.notify.includes(notice)) ?? null;
+  const endNotifying = flags.notify.some((channel) => channel !== notify)
+    ? await (await import('./metrics/notifying.ts')).startBackgroundNotifiers(monitor, options)
+    : null;
+  schedulePastEventsLoad(options);
+  return {
+    means: {
+      drills,
+      actions: drills === null ? null : await createScreenActions(options, drills),
+      ...(await createScreenConsoles(options)),
+      doctor: await createScreenDoctor(options),
+      async logs() {
+        const { screenLogs } = await import('./logs/logs-screen.ts');
+        logs ??= screenLogs(flags, env, () => project() || null);
+        return logs;
+      },
+      travel: createTimeTravel(monitor),
+      recording,
+    },
+    notify,
+    mouse: flags.mouse,
+    async close(print) {
+      logs?.close();
+      await Promise.all([endRecording(recording, print), endNotifying?.()]);
+    },
+  };
+}
+
+/** Time allowed for rendering the first data, in ms. */
+const firstRenderMs = 500;
+
+/** Loads past events into the timeline after the first data is shown, since they are not urgent. Errors are ignored. */
+function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptions): void {
+  const unsubscribe = monitor.store.subscribe(() => {
+    if ((monitor.store.get()?.events.length ?? 0) === 0) return;
+    unsubscribe();
+    const loadPastEvents = async () =>
+      (await import('./events/events-backfill.ts')).backfillLastHour(monitor, { host: flags.host ?? null, env });
+    setTimeout(() => void loadPastEvents().catch(() => {}), firstRenderMs).unref();
+  });
+}
+
+async function createScreenDrills({
+  flags,
+  env,
+  program,
+  monitor,
+  left,
+  openWatch,
+}: ScreenDependenciesOptions): Promise<Drills> {
+  const { createDrills } = await import('../drills/drills.ts');
+  const stack = () => monitor.store.get()?.snapshot.stack ?? '';
+  return createDrills({
+    left,
+    perSecond: flags.rate,
+    open: async () => {
+      const [{ openDrillContext }, { createScreenDrillDependencies }] = await Promise.all([
+        import('./drill/drill-context.ts'),
+        import('./drill/drill-dependencies.ts'),
+      ]);
+      const projectFlags = { ...flags, project: flags.project ?? stack() };
+      const opened = async () => {
+        const watch = await openWatch(projectFlags);
+        await watch.refresh();
+        return watch;
+      };
+      const context = await openDrillContext({
+        host: flags.host ?? null,
+        env,
+        project: projectFlags.project,
+        cluster: flags.cluster ?? null,
+        seen: () => monitor.store.get(),
+        openWatch: opened,
+        program,
+      });
+      return createScreenDrillDependencies({
+        drilling: context.drilling,
+        apps: context.apps,
+        env,
+        project: projectFlags.project,
+      });
+    },
+  });
+}
+
+async function createScreenActions(options: ScreenDependenciesOptions, drills: Drills): Promise<ActionController> {
+  const { createActions } = await import('../actions/actions.ts');
+  const { flags, env, program, monitor, openWatch } = options;
+  const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
+  let table: readonly Action[] = [];
+  // Load the action catalogue after the first data arrives; until then there is nothing to act on.
+  const unsubscribe = monitor.store.subscribe(() => {
+    unsubscribe();
+    void import('../actions/catalogue.ts').then(async ({ loadActionCatalogue }) => {
+      table = await loadActionCatalogue();
+    });
+  });
+  return createActions({
+    table: () => table,
+    now: Date.now,
+    tell: (text, subject, level) => {
+      const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
+      // An action's first event is a warning. Mark it as the cause of the container events that follow.
+      const mark = level === 'warning' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
+      monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...mark });
+    },
+    async open() {
+      const { openActionDependencies } = await import('./action-dependencies.ts');
+      const projectFlags = { ...flags, project: project() };
+      return openActionDependencies({
+        host: flags.host ?? null,
+        env,
+        project: projectFlags.project,
+        cluster: flags.cluster ?? null,
+        composeFile: flags.composeFile ?? null,
+        program,
+        openWatch: async () => {
+          const watch = await openWatch(projectFlags);
+          await watch.refresh();
+          return watch;
+        },
+      });
+    },
+    async more(means) {
+      const { profileActions } = await import('../actions/profile/actions.ts');
+      return profileActions((await means.compose()).project.file);
+    },
+    async obstacle(means) {
+      const drill = drills.progress.get();
+      if (drill !== null && drill.stage !== 'done') return `${drill.plan.drill.id} runs: wait until it has ended`;
+      return (await means.unsettled())[0] ?? null;
+    },
+  });
+}
+
+/** Consoles can change data, so --read-only disables them. Connection strings and sessions only read, and stay enabled. */
+async function createScreenConsoles(
+  options: ScreenDependenciesOptions,
+): Promise<Pick<UiDependencies, 'consoles' | 'connections' | 'sessions'>> {
+  const { flags, env, monitor } = options;
+  const [{ createConsoles }, { createConnections }, { createSessions }] = await Promise.all([
+    import('../actions/consoles.ts'),
+    import('../actions/connections.ts'),
+    import('../sessions/sessions.ts'),
+  ]);
+  const seen = () => monitor.store.get();
+  const open = once(async () => {
+    const { openConsoleDependencies } = await import('./console-dependencies.ts');
+    const project = () => (flags.project ?? seen()?.snapshot.stack) || null;
+    return openConsoleDependencies({ host: flags.host ?? null, env, project });
+  });
+  return {
+    consoles: flags.readOnly ? null : createConsoles(open),
+    connections: createConnections({
+      survey: async () => (await open()).survey(),
+      report: () => seen()?.report ?? null,
+    }),
+    sessions: createSessions({
+      report: () => seen()?.report ?? null,
+      survey: async () => {
+        const { engine, survey } = await open();
+        const { access, containers } = await survey();
+        const snapshot = seen()?.snapshot;
+        // With --cluster, only some of the members are monitored.
+        const isWatched = ({ member: { system, name } }: Access): boolean =>
+          snapshot?.[system]?.some((member) => member.name === name) === true;
+        return { access: access.filter(isWatched), containers, engine };
+      },
+    }),
+  };
+}
+
+/** Memoizes `make`, but retries after a failure: an unreachable engine may be back on the next call. */
+function once<T>(make: () => Promise<T>): () => Promise<T> {
+  let cached: Promise<T> | null = null;
+  return () => {
+    cached ??= make().catch((error: unknown) => {
+      cached = null;
+      throw error;
+    });
+    return cached;
+  };
+}
+
+/** The doctor only reads, so it is also available with --read-only. */
+async function createScreenDoctor({ flags, env, monitor }: ScreenDependenciesOptions): Promise<Doctor> {
+  const { createDoctor } = await import('../doctor/doctor.ts');
+  return createDoctor(async () => {
+    const { runDoctorChecks } = await import('./doctor/run-checks.ts');
+    const seen = monitor.store.get();
+    return runDoctorChecks({
+      flags,
+      env,
+      project: (flags.project ?? seen?.snapshot.stack) || null,
+      seen: async () => seen,
+    });
+  });
+}

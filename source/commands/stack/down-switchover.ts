@@ -1,0 +1,49 @@
+import { loadOperableSystems } from '../../actions/operable-systems.ts';
+import { coreServicesOf, nonCoreContainers } from '../../actions/stack-core.ts';
+import { StackError } from '../../base/errors.ts';
+import type { ComposeProject } from '../../engine/compose/compose.ts';
+import type { RunSubprocess } from '../../engine/run.ts';
+import type { ContainerDetails } from '../../engine/types.ts';
+import { recognise } from '../../systems/find/recognise.ts';
+import type { Progress } from './progress.ts';
+import type { LeadershipMover } from './up-move.ts';
+
+/**
+ * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any
+ * profile can start from the data. If the move fails, prints a note; `up` then starts the extra members it needs.
+ */
+export async function moveLeadersToCore({
+  project,
+  containers,
+  mover,
+  progress,
+  cli,
+  signal,
+}: {
+  readonly project: Pick<ComposeProject, 'name' | 'file'>;
+  readonly containers: readonly ContainerDetails[];
+  readonly mover: LeadershipMover;
+  readonly progress: Progress;
+  readonly cli: RunSubprocess;
+  readonly signal?: AbortSignal | undefined;
+}): Promise<void> {
+  const core = coreServicesOf(project);
+  const nonCore = nonCoreContainers(containers, core);
+  const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
+  const hasNonCoreMember = nonCore.map(recognise).some((role) => movableSystems.some(({ system }) => system === role));
+  if (!hasNonCoreMember) return;
+  progress.step('leaders');
+  try {
+    const count = await mover.move(project.name, core);
+    progress.done(count === 0 ? 'those of every profile lead' : `${count} moved to those of every profile`);
+  } catch (error) {
+    signal?.throwIfAborted();
+    if (!(error instanceof StackError)) throw error;
+    progress.note(`not moved (${error.message}); \`up\` of a smaller profile will start others too, for a while`);
+    return;
+  }
+  progress.step('stop');
+  progress.detail(`${nonCore.length} beside them`);
+  await cli(['stop', ...nonCore.map(({ container }) => container.id)], { signal });
+  progress.done(`${nonCore.length} beside them`);
+}

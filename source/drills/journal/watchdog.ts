@@ -1,0 +1,137 @@
+import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { shareSshLogins } from '../../engine/ssh/connection.ts';
+import { type HealOptions, healJournals } from './heal.ts';
+import { appendHealedRecord } from './healed-log.ts';
+import { openJournal } from './journal.ts';
+import { isAlive, type Owner, sameOwner } from './owner.ts';
+
+/** The arguments that a watchdog receives on its command line. */
+export type WatchdogArguments = { readonly project: string; readonly owner: Owner };
+
+const readyLine = 'ready\n';
+const startTimeoutMs = 10_000;
+
+/**
+ * Starts the watchdog, a process that undoes the owner's journal entries 2 s after the owner dies, or at an entry's
+ * deadline if the owner hangs. It runs in its own session, so it survives Ctrl+C and a closed terminal, and exits once
+ * the entries it has seen are gone. Start it before writing the first entry; it covers all entries of this owner until
+ * it exits.
+ *
+ * `argv` must run `runWatchdog` in this program; `order` is appended as a JSON argument.
+ * @throws StackError `internal` if the watchdog does not start, in which case no fault may be injected
+ */
+export async function startWatchdog(options: {
+  readonly order: WatchdogArguments;
+  readonly argv: readonly string[];
+  readonly env: NodeJS.ProcessEnv;
+}): Promise<{ readonly pid: number }> {
+  const [file = '', ...rest] = options.argv;
+  const sharedConnections = shareSshLogins();
+  const child = spawn(file, [...rest, JSON.stringify(options.order)], {
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe', ...sharedConnections.tethers],
+    env: { ...options.env, ...sharedConnections.env },
+  }) as ChildProcessByStdio<null, Readable, Readable>;
+  let stderrText = '';
+  child.stderr.on('data', (chunk: Buffer) => {
+    stderrText += chunk.toString();
+  });
+  let timer: NodeJS.Timeout | undefined;
+  try {
+    await new Promise<void>((resolve, reject) => {
+      const fail = (why: string) => reject(new StackError('internal', `the dead-man did not start: ${why}`));
+      timer = setTimeout(() => fail(`not within ${startTimeoutMs / 1000} s`), startTimeoutMs);
+      child.stdout.once('data', () => resolve());
+      child.once('error', ({ message }) => fail(message));
+      child.once('close', (code) => fail(stderrText.trim() || `exit ${code}`));
+    });
+  } catch (error) {
+    child.kill('SIGKILL');
+    throw error;
+  } finally {
+    clearTimeout(timer);
+    child.stdout.destroy();
+    child.stderr.destroy();
+    child.unref();
+  }
+  return { pid: child.pid as number };
+}
+
+type UndoDependencies = Pick<HealOptions, 'connect' | 'mend'>;
+
+export type WatchdogOptions = WatchdogArguments & {
+  readonly env: NodeJS.ProcessEnv;
+  /** Loads the undo dependencies. Called at startup, because they may not load any more after a program update. */
+  readonly means: () => Promise<UndoDependencies>;
+  readonly now?: () => number;
+  readonly lookMs?: number;
+};
+
+const graceMs = 2_000;
+const retryMs = 2_000;
+const maxRetryMs = 30_000;
+/** How long to retry after an entry's deadline or its owner's death. The next paws-top start then takes over. */
+const giveUpMs = 600_000;
+/** After this many polls without any entry, assume that the owner will not write one. */
+const maxEmptyPolls = 120;
+
+/** The watchdog's main loop: polls the journal, undoes entries when due, and resolves when none is left to wait for. */
+export async function runWatchdog(options: WatchdogOptions): Promise<void> {
+  const { env, project, owner, means, now = Date.now, lookMs = 1_000 } = options;
+  const journal = openJournal({ env, project });
+  process.stdout.on('error', () => {}); // EPIPE if the owner died immediately
+  process.stdout.write(readyLine);
+  let loaded = await means().catch(() => null);
+  let hasSeenEntry = false;
+  let failures = 0;
+  let deadSince: number | null = null;
+  for (let polls = 0; ; polls++) {
+    // Check the owner before listing, so that the list is complete if the owner is dead.
+    if (!(await isAlive(owner))) deadSince ??= performance.now();
+    const listed = await journal.list().catch(() => null);
+    if (listed === null) {
+      // Possibly a transient error, such as too many open files.
+      if (deadSince !== null && performance.now() - deadSince >= giveUpMs) return;
+      await sleep(retryMs);
+      continue;
+    }
+    const ownerEntries = listed.entries.filter((entry) => sameOwner(entry.owner, owner));
+    hasSeenEntry ||= ownerEntries.length > 0;
+    if (ownerEntries.length === 0 && (hasSeenEntry || deadSince !== null || polls >= maxEmptyPolls)) return;
+    if (ownerEntries.length > 0 && ownerEntries.every(({ deadlineAt }) => now() >= deadlineAt + giveUpMs)) return;
+    const orphaned = deadSince !== null && performance.now() - deadSince >= graceMs;
+    const due = ownerEntries.filter(({ deadlineAt }) => orphaned || now() >= deadlineAt);
+    if (due.length > 0) loaded ??= await means().catch(() => null);
+    const failed =
+      due.length > 0 && !(loaded !== null && (await tryUndo(options, loaded, new Set(due.map(({ id }) => id)))));
+    failures = failed ? failures + 1 : 0;
+    if (failed && deadSince !== null && performance.now() - deadSince >= giveUpMs) return;
+    // Retry quickly during the first minute, in case the engine is restarting.
+    if (failed) await sleep(failures * retryMs < 60_000 ? retryMs : maxRetryMs);
+    else if (due.length === 0) await sleep(deadSince === null ? lookMs : graceMs);
+  }
+}
+
+async function tryUndo(
+  { env, project, now = Date.now }: WatchdogOptions,
+  dependencies: UndoDependencies,
+  ids: ReadonlySet<string>,
+) {
+  try {
+    const logWrites: Promise<void>[] = [];
+    await healJournals({
+      ...dependencies,
+      env,
+      now,
+      journals: [openJournal({ env, project })],
+      which: (entry) => ids.has(entry.id),
+      say: (text) => logWrites.push(appendHealedRecord(env, { at: now(), project, text })),
+    }).finally(() => Promise.allSettled(logWrites));
+    return true;
+  } catch {
+    return false; // the entry stays in the journal, and the next poll retries it
+  }
+}

@@ -1,0 +1,89 @@
+import { levelKeys, parseJsonLevelValue, parseLogLevel } from './levels.ts';
+import { forEachJsonPair, jsonValueText } from './scan-json.ts';
+import type { LogLevel } from './types.ts';
+
+/** A log line parsed for display. Its text is not yet sanitized for the terminal. */
+export type ParsedLogLine = {
+  readonly level: LogLevel | null;
+  /** The message, without the time and level if those were recognized with certainty. '' for JSON without a message. */
+  readonly message: string;
+  /** The remaining fields as name-value pairs, in their original order. Nested values are JSON text. */
+  readonly fields: readonly (readonly [string, string])[];
+  readonly format: 'json' | 'text';
+};
+
+/** Longer JSON objects are treated as plain text: their fields are unreadable anyway, and parsing would delay a frame. */
+const maxJsonLength = 16_384;
+const messageKeys = ['msg', 'message', '@message', '@m', 'event', 'text', 'log'];
+const timeKeys = new Set('time ts t timestamp @timestamp @t datetime date asctime Timestamp'.split(' '));
+const looksLikeTime = /^"?(?:\d{4}-\d\d-\d\d|\d{10})/;
+/** Fields with the source code location. They are hidden; a developer can read them in the raw line. */
+const locationKeys = new Set(['caller']);
+/** Fields that pino and bunyan add to every line. */
+const boilerplateKeys = new Set(['pid', 'hostname', 'v']);
+
+/** Parses a log line. It takes about 10 µs, so call it only for lines that are displayed. */
+export function parseLogLine(text: string): ParsedLogLine {
+  if (text.charCodeAt(0) === 0x7b && text.length <= maxJsonLength) {
+    const object = parseJsonObjectLine(text);
+    if (object !== null) return object;
+  }
+  return parsePlainTextLine(text);
+}
+
+type Pair = { readonly key: string; readonly value: string };
+
+function parseJsonObjectLine(text: string): ParsedLogLine | null {
+  const pairs: Pair[] = [];
+  let level: LogLevel | null = null;
+  let numbered = false;
+  const whole = forEachJsonPair(text, (key, from, to) => {
+    if (levelKeys.has(key)) {
+      const found = parseJsonLevelValue(jsonValueText(text, from, to));
+      level ??= found;
+      numbered ||= text.charCodeAt(from) !== 0x22;
+      if (found !== null) return false;
+    }
+    if (timeKeys.has(key) && looksLikeTime.test(text.slice(from, Math.min(to, from + 12)))) return false;
+    if (!locationKeys.has(key)) pairs.push({ key, value: jsonValueText(text, from, to) });
+    return false;
+  });
+  if (!whole) return null;
+  const messageKey = messageKeys.find((name) => pairs.some(({ key }) => key === name));
+  const message = pairs.find(({ key }) => key === messageKey);
+  const fields = pairs
+    .filter((pair) => pair !== message && !(numbered && boilerplateKeys.has(pair.key)))
+    .map(({ key, value }) => [key, value] as const);
+  return { level, message: message?.value ?? '', fields, format: 'json' };
+}
+
+// The shipped stack's log_line_prefix, `%m [%p] %q%u@%d `. Lines with other prefixes are left unchanged.
+const postgres = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d{3})? [A-Z]{1,5} \[(\d+)\] (?:(\S+)@(\S+) )?/;
+const postgresLevel = /(?:DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC): {2}/y;
+const postgresDetail = /(?:DETAIL|HINT|QUERY|CONTEXT|LOCATION|BACKTRACE|STATEMENT): {2}/y;
+// Python logging as configured by Patroni. The `,123` milliseconds are Python's default.
+const python = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:,\d{3})? (?:DEBUG|INFO|WARNING|ERROR|CRITICAL): /;
+const redis = /^(\d+):([A-Z]) \d{1,2} [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d\.\d{3} [.\-*#] /;
+const redisRoles: Readonly<Record<string, string>> = { M: 'master', S: 'replica', C: 'child', X: 'sentinel' };
+
+function parsePlainTextLine(text: string): ParsedLogLine {
+  const level = parseLogLevel(text);
+  const toParsedLine = (message: string, fields: ParsedLogLine['fields'] = []): ParsedLogLine =>
+    message === '' ? { level, message: text, fields: [], format: 'text' } : { level, message, fields, format: 'text' };
+  const own = postgres.exec(text);
+  if (own !== null) {
+    const [prefix, pid = '', user, database] = own;
+    postgresLevel.lastIndex = prefix.length;
+    postgresDetail.lastIndex = prefix.length;
+    const session = user === undefined ? [] : ([['session', `${user}@${database}`]] as const);
+    if (postgresLevel.test(text)) return toParsedLine(text.slice(postgresLevel.lastIndex), [['pid', pid], ...session]);
+    if (postgresDetail.test(text)) return toParsedLine(text.slice(prefix.length));
+    return toParsedLine(text);
+  }
+  const logging = python.exec(text);
+  if (logging !== null) return toParsedLine(text.slice(logging[0].length));
+  const marked = redis.exec(text);
+  if (marked === null) return toParsedLine(text);
+  const role = redisRoles[marked[2] ?? ''];
+  return toParsedLine(text.slice(marked[0].length), role === undefined ? [] : [['role', role]]);
+}

@@ -1,0 +1,90 @@
+import type { EventInput } from '../base/events.ts';
+import type { Report } from '../stack/report.ts';
+import { systemNames } from '../systems/by-system.ts';
+import type { System } from '../systems/system.ts';
+import { systems } from '../systems/systems.ts';
+import { metricKinds, trackedMetrics } from './tracked-metrics.ts';
+
+/** The poll interval while fast polling is active. */
+const fastIntervalMs = 150;
+/** Fast polling lasts this long after the last sign of a problem, unless the stack recovers sooner. */
+const fastPollingMs = 60_000;
+/** Fast polling ends once the stack has been healthy for this long. */
+const calmMs = 2_000;
+/** A stack that keeps failing is polled fast for two minutes, and after that for a tenth of the time. */
+const budgetMs = 120_000;
+const refillRate = 0.1;
+const minBudgetMs = 5_000;
+/** Writes resume shortly after an election, so poll fast even beyond the budget: for `forMs`, at most once per `everyMs`. */
+const election = { forMs: 1_500, everyMs: 7_500 };
+
+/** Adapts the poll interval: polls faster for a while after a failure, so that the recovery is timed accurately. */
+export type AdaptivePolling = {
+  /** Starts fast polling because an event may change the state of the stack. */
+  wake(at: number, elected?: boolean): void;
+  /** Processes the latest report. Starts fast polling if a verdict has changed. */
+  look(report: Report, at: number): void;
+  /** Returns the delay until the next poll, in ms. */
+  next(at: number, defaultIntervalMs: number): number;
+};
+
+/** All times are monotonic ms. */
+export function createAdaptivePolling(): AdaptivePolling {
+  let until = Number.NEGATIVE_INFINITY;
+  let budget = budgetMs;
+  let countedAt: number | null = null;
+  let verdicts: string | null = null;
+  let healthySince: number | null = null;
+  let electedAt = Number.NEGATIVE_INFINITY;
+
+  const isPollingFast = (at: number): boolean => (at < until && budget > 0) || at - electedAt < election.forMs;
+
+  function updateBudget(at: number): void {
+    const passed = at - (countedAt ?? at);
+    const spent = Math.min(passed, Math.max(0, until - (countedAt ?? at)));
+    budget = Math.min(budgetMs, Math.max(0, budget - spent) + passed * refillRate);
+    countedAt = at;
+    if (budget < fastIntervalMs) until = at; // budget spent: poll normally until the next `wake`
+  }
+
+  function wake(at: number, elected = false): void {
+    updateBudget(at);
+    if (elected && at - electedAt >= election.everyMs) electedAt = at;
+    healthySince = null;
+    if (budget >= minBudgetMs) until = at + fastPollingMs;
+  }
+
+  return {
+    wake,
+    look(report, at) {
+      updateBudget(at);
+      const now = [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict ?? '')].join(' ');
+      const changed = verdicts !== null && verdicts !== now;
+      verdicts = now;
+      if (changed) wake(at);
+      if (report.verdict.level !== 'ok') {
+        healthySince = null;
+        return;
+      }
+      healthySince ??= at;
+      if (at - healthySince >= calmMs) until = Math.min(until, at);
+    },
+    next: (at, defaultIntervalMs) =>
+      isPollingFast(at) ? Math.min(fastIntervalMs, defaultIntervalMs) : defaultIntervalMs,
+  };
+}
+
+/** Report fields that change on every poll: timestamps, metrics and counters. */
+const volatileFields: ReadonlySet<string> = new Set([
+  ...['at', 'ageMs', 'uptimeMs', 'unwrittenMs'],
+  ...metricKinds.flatMap((kind) => trackedMetrics[kind].map(({ field }) => field)),
+  ...Object.values<System>(systems).flatMap(({ counters = [] }) => counters),
+]);
+
+/** Serializes a report without its volatile fields. If two reports give the same string, no early update is needed. */
+export const reportFingerprint = (report: Report): string =>
+  JSON.stringify(report, (key, value: unknown) => (volatileFields.has(key) ? undefined : value));
+
+/** Whether a pushed event may be the start of an incident. */
+export const isAlarming = ({ mark, level }: EventInput): boolean =>
+  mark !== undefined || level === 'bad' || level === 'warning';

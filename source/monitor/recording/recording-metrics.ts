@@ -1,0 +1,62 @@
+import { report as assess } from '../../stack/assess.ts';
+import type { Report } from '../../stack/report.ts';
+import { createHistory } from '../history.ts';
+import { forEachMetricRow, trackedMetrics } from '../tracked-metrics.ts';
+import type { RecordedPast } from './recording-past.ts';
+
+export const minuteMs = 60_000;
+
+/**
+ * One minute of values for each metric key (such as `cpu:NAME`), evenly spaced over the minute; null means no data. A
+ * recording stores twelve per minute, each the mean of five seconds.
+ */
+export type MinuteMetrics = Readonly<Record<string, readonly (number | null)[]>>;
+
+export function metricKeysOf(report: Report): readonly string[] {
+  const keys: string[] = [];
+  forEachMetricRow(report, (kind, owner) => keys.push(...trackedMetrics[kind].map(({ key }) => `${key}:${owner}`)));
+  return keys;
+}
+
+/** Cheaply estimates a minute's metrics from one snapshot, if none were recorded. Minutes are numbered from the epoch. */
+export function* estimateMinuteMetrics(past: RecordedPast, minute: number): Generator<void, MinuteMetrics> {
+  const from = minute * minuteMs;
+  const next = past.beside(from - 0.5, 1);
+  if (next === null || next >= from + minuteMs) return {};
+  // Prefer a keyframe, which can be decoded without any other snapshot.
+  const snapshot = past.snapshotAt(past.keysBetween(from - minuteMs, from + minuteMs - 1).at(-1) ?? next);
+  yield;
+  const kept: Record<string, readonly (number | null)[]> = {};
+  if (snapshot === null) return kept;
+  forEachMetricRow(assess(snapshot), (kind, owner, read) => {
+    for (const [index, { key }] of trackedMetrics[kind].entries()) kept[`${key}:${owner}`] = [read(index)];
+  });
+  return kept;
+}
+
+/** Computes per-second metrics for a minute from its snapshots, yielding after each snapshot. */
+export function* computePerSecondMetrics(
+  past: RecordedPast,
+  minute: number,
+  intervalMs: number,
+): Generator<void, MinuteMetrics> {
+  const from = minute * minuteMs;
+  const to = from + minuteMs;
+  const history = createHistory(intervalMs);
+  const keys = new Set<string>();
+  // Include a snapshot before the minute (a value covers the time since then) and one after, to end the last second.
+  for (const snapshot of past.between(from - 2 * intervalMs, past.beside(to - 0.5, 1) ?? to)) {
+    const report = assess(snapshot);
+    history.record(report, snapshot.at);
+    for (const key of metricKeysOf(report)) keys.add(key);
+    yield;
+  }
+  const historyUntilEnd = history.until(to);
+  return Object.fromEntries(
+    [...keys].map((key) => {
+      const graph = historyUntilEnd.graph(key, '10m');
+      const first = graph.points.length - (graph.to - from) / 1_000;
+      return [key, Array.from({ length: 60 }, (_, second) => graph.points[first + second] ?? null)];
+    }),
+  );
+}

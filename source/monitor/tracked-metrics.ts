@@ -1,0 +1,56 @@
+import type { SystemName } from '../base/topology.ts';
+import { membersIn } from '../stack/clusters.ts';
+import type { ContainerRow, Report } from '../stack/report.ts';
+import { MiB, type RowMetric, rowMetric } from '../systems/kit/metrics.ts';
+import { type ReportsBySystem, systems } from '../systems/systems.ts';
+
+type Rows = { readonly containers: ContainerRow } & {
+  readonly [Kind in SystemName]: ReportsBySystem[Kind]['members'][number];
+};
+/** The kind of row that a metric belongs to: containers, or the members of one system. */
+export type MetricKind = keyof Rows;
+type MetricsByKind = { readonly [Kind in MetricKind]: readonly RowMetric<Rows[Kind]>[] };
+
+const containers: MetricsByKind['containers'] = [
+  rowMetric('cpuPercent', { key: 'cpu', label: 'cpu', unit: 'percent', floor: 10 }),
+  rowMetric('memoryBytes', { key: 'memory', label: 'memory', unit: 'bytes', floor: MiB, level: true }),
+  rowMetric('receivedBytesPerSecond', { key: 'received', label: 'received', unit: 'bytes/s', floor: 4_096 }),
+  rowMetric('sentBytesPerSecond', { key: 'sent', label: 'sent', unit: 'bytes/s', floor: 4_096 }),
+];
+
+/** The single list of metrics whose history is kept. History and graphs are derived from it and follow its order. */
+export const trackedMetrics = {
+  containers,
+  ...Object.fromEntries(Object.entries(systems).map(([name, system]) => [name, system.figures])),
+} as MetricsByKind;
+
+export const metricKinds = Object.keys(trackedMetrics) as readonly MetricKind[];
+
+/** Returns the key for a row's metrics: its name, or its ID for a container without a name. */
+export const metricOwnerOf = (row: { readonly name: string; readonly id?: string }): string =>
+  row.name || (row.id ?? '');
+
+/** Calls `visit` for each row of a report, with a function that reads the row's metrics by their index in the list. */
+export function forEachMetricRow(
+  report: Report,
+  visit: (kind: MetricKind, owner: string, read: (metricIndex: number) => number | null) => void,
+): void {
+  const all = <Kind extends MetricKind>(
+    kind: Kind,
+    rows: readonly (Rows[Kind] & { readonly name: string })[],
+  ): void => {
+    const list = trackedMetrics[kind];
+    for (const row of rows) visit(kind, metricOwnerOf(row), (metricIndex) => list[metricIndex]?.read(row) ?? null);
+  };
+  all('containers', report.containers);
+  for (const kind of metricKinds) if (kind !== 'containers') all(kind, membersIn(report, kind));
+}
+
+/** Returns one owner's metric values from a report, in list order. Empty if the report has no such row. */
+export function metricValuesOf(report: Report, of: MetricKind, owner: string): readonly (number | null)[] {
+  let found: readonly (number | null)[] = [];
+  forEachMetricRow(report, (kind, name, read) => {
+    if (kind === of && name === owner) found = trackedMetrics[kind].map((_, index) => read(index));
+  });
+  return found;
+}

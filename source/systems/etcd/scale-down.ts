@@ -1,0 +1,16 @@
+import { list } from '../../base/format.ts';
+import { redundancyWarnings, type ScaleDownRules } from '../kit/actions/scale-down.ts';
+
+export const etcdScaleDown: ScaleDownRules = {
+  /** Stopped members still count, so the remaining ones must be a majority of all, or the systems that use etcd fail. */
+  obstacle({ seen: { report }, stays, needed }) {
+    const { etcd } = report;
+    const voters = (etcd?.members ?? []).filter(({ learner }) => !learner);
+    const stay = voters.filter(({ name }) => stays(name)).map(({ name }) => name);
+    if (etcd === null || stay.length === voters.length || stay.length >= etcd.quorum.needed) return null;
+    if (stay.length === 0 && !needed) return null;
+    const left = stay.length === 0 ? 'none stays' : `only ${list(stay)} ${stay.length === 1 ? 'stays' : 'stay'}`;
+    return `etcd works with ${etcd.quorum.needed} of its ${etcd.quorum.size} members, and ${left}: take the others out of it first (etcdctl member remove ID)`;
+  },
+  effects: (_seen, sizes) => redundancyWarnings('etcd', sizes),
+};

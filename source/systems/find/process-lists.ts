@@ -1,0 +1,43 @@
+import type { ContainerDetails, Engine, Process } from '../../engine/types.ts';
+import { fallbackOnStackError } from './config.ts';
+import { definiteRoleOf } from './recognise.ts';
+import { cachePerContainerStart } from './start-cache.ts';
+
+/** A member's process may start late, after a script waits for other services. Processes are rechecked for this long. */
+const lateStartWindowMs = 120_000;
+export const processRecheckMs = 10_000;
+
+const running = cachePerContainerStart<readonly Process[], []>(
+  async (engine, { container: { id, startedAt }, pid }) => (startedAt === null ? [] : engine.processes({ id, pid })),
+  { settledAfterMs: lateStartWindowMs, rereadAfterMs: processRecheckMs - 1_000 },
+);
+
+/**
+ * Adds the process list to containers whose command does not reveal whether they are members. Other projects are
+ * skipped, because each container costs the engine a run of `ps`. A stopped container keeps its last process list.
+ */
+export function withProcessLists(
+  engine: Engine,
+  all: readonly ContainerDetails[],
+  watched: string | null,
+): Promise<readonly ContainerDetails[]> {
+  running.keepOnly(engine, all);
+  const isInScope = ({ container: { project } }: ContainerDetails) =>
+    [project, null].includes(watched) || project === null;
+  return Promise.all(
+    all.map(async (details) => {
+      if (!isInScope(details) || definiteRoleOf(details) !== undefined) return details;
+      // If the container has stopped in the meantime, its engine event reports that.
+      const processes = await running.read(engine, details).catch(fallbackOnStackError([]));
+      return { ...details, processes };
+    }),
+  );
+}
+
+/** Whether a member's process may still appear in one of the containers. */
+export const hasPendingMembers = (all: readonly ContainerDetails[]): boolean =>
+  all.some((details) => isUnidentified(details) && Date.now() - (details.container.startedAt ?? 0) < lateStartWindowMs);
+
+/** Whether the container is running but neither its command nor its processes identify it. */
+const isUnidentified = (details: ContainerDetails): boolean =>
+  details.container.state === 'running' && definiteRoleOf(details) === undefined;

@@ -1,0 +1,119 @@
+import { StackError } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import type { DoctorFacts } from '../../doctor/facts-types.ts';
+import { createLogRedactor } from '../../engine/compose/masker.ts';
+import { readFramedOutput } from '../../engine/demux.ts';
+import type { ContainerDetails, Engine, LogRange } from '../../engine/types.ts';
+import type { PatroniRow, RedisRow } from '../../stack/report.ts';
+import type { ReadFailures } from './read-failures.ts';
+import type { MemberLog } from './sessions.ts';
+
+/** Log lines to read per container. A Redis replica in a resync loop logs about 30 lines per attempt. */
+const tailLineCount = 120;
+/** Generous, because only failing containers' logs are read, they are essential, and a crash loop slows the engine. */
+const logTimeoutMs = 6_000;
+const maxBytes = 256 * 1024;
+/** A container in a crash loop runs between exits, and the restart delay grows to one minute (moby restartmanager). */
+const crashLoopWindowMs = 120_000;
+/** After this uptime the engine considers a start successful and resets the restart delay (moby restartmanager). */
+const stableAfterMs = 10_000;
+
+/** Whether a container is in a crash loop: it is restarting now, or has just been restarted and not for the first time. */
+export function isCrashLooping(
+  { state, restarts, startedAt }: Pick<ContainerDetails['container'], 'state' | 'restarts' | 'startedAt'>,
+  now: number,
+): boolean {
+  if (state === 'restarting') return true;
+  if (state !== 'running' || startedAt === null) return false;
+  return now - startedAt < (restarts >= 3 ? crashLoopWindowMs : restarts === 2 ? stableAfterMs : 0);
+}
+
+/** Whether a container exited with an error by itself. Codes 137 and 143 mean that it was killed or stopped. */
+const hasDied = ({ state, exitCode }: Pick<ContainerDetails['container'], 'state' | 'exitCode'>): boolean =>
+  state === 'dead' || (state === 'exited' && ![0, 137, 143, null].includes(exitCode));
+
+/** Reads the last log lines of containers that crashed or are in a crash loop, with their secrets redacted. */
+export async function readLastLines(
+  engine: Engine,
+  details: readonly ContainerDetails[],
+  now: number,
+  unread: ReadFailures,
+): Promise<DoctorFacts['lastLines']> {
+  return linesOf(
+    engine,
+    details.filter(({ container }) => isCrashLooping(container, now) || hasDied(container)),
+    unread,
+  );
+}
+
+/** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
+export function readBrokenReplicaLogs(
+  engine: Engine,
+  { seen, containers }: Pick<DoctorFacts, 'seen' | 'containers'>,
+  unread: ReadFailures,
+): Promise<DoctorFacts['lastLines']> {
+  const names = new Set([...nonStreamingReplicas(seen), ...unlinkedRedisNodes(seen)].map(({ container }) => container));
+  return linesOf(
+    engine,
+    containers.filter(({ container }) => names.has(container.name)),
+    unread,
+  );
+}
+
+/** Returns the Patroni replicas that respond but are not streaming from their leader. */
+export const nonStreamingReplicas = (seen: DoctorFacts['seen']): readonly PatroniRow[] =>
+  (seen?.report.patroni?.members ?? []).filter(
+    ({ name, role, state, reading }) =>
+      reading === 'ok' && name !== seen?.report.patroni?.leader && role !== null && state !== 'streaming',
+  );
+
+/** Returns Redis replicas whose master link is down, and unresponsive nodes, since a failing sync can block responses. */
+export const unlinkedRedisNodes = (seen: DoctorFacts['seen']): readonly RedisRow[] =>
+  (seen?.report.redis?.members ?? []).filter(({ name, reading, role, link }) =>
+    reading === 'ok'
+      ? role === 'slave' && link === 'down'
+      : reading === 'failed' && name !== seen?.report.redis?.master,
+  );
+
+async function linesOf(
+  engine: Engine,
+  containers: readonly ContainerDetails[],
+  unread: ReadFailures,
+): Promise<DoctorFacts['lastLines']> {
+  const read = await Promise.all(
+    containers.map(async (each) => {
+      const { name } = each.container;
+      const lines = await unread.attempt(`The last lines of ${name}`, () => tail(engine, each), logTimeoutMs);
+      return [name, lines] as const;
+    }),
+  );
+  return Object.fromEntries(read);
+}
+
+/** Reads a range of a container's log, truncated to the size limit. @throws StackError */
+export async function logText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
+  const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(logTimeoutMs));
+  return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream)).catch((cause: unknown) => {
+    throw new StackError('closed', 'its log broke off', { cause });
+  });
+}
+
+async function tail(engine: Engine, details: ContainerDetails): Promise<readonly string[]> {
+  const text = await logText({ engine, id: details.container.id }, { tail: tailLineCount });
+  const mask = createLogRedactor(details.env);
+  return text
+    .split(/\r?\n/)
+    .map((line) => mask(sanitizeLine(line.replace(/^\d{4}-\d\d-\d\dT[\d:.]+Z /, ''))))
+    .filter((line) => line.trim() !== '');
+}
+
+async function textOf(stream: AsyncIterable<Uint8Array>): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  let length = 0;
+  for await (const chunk of stream) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length >= maxBytes) break;
+  }
+  return Buffer.concat(chunks).subarray(0, maxBytes).toString();
+}

@@ -1,0 +1,178 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StackError } from '../../base/errors.ts';
+import { byName } from '../../base/topology.ts';
+import type { Access } from '../../engine/types.ts';
+import type { PatroniReport } from '../../stack/report.ts';
+import { takeoverTimeoutMs } from '../kit/actions/hand-over.ts';
+import {
+  type PlannedSwitchover,
+  type PreparedSwitchover,
+  redundancyWarnings,
+  type ScaleDownContext,
+  type ScaleDownRules,
+  type SwitchoverDependencies,
+} from '../kit/actions/scale-down.ts';
+import { createPatroniConfigUndo, undoPatroniConfigChange } from './actions/config-undo.ts';
+import { formatPatroniRequest } from './actions/rest.ts';
+import { switchOverWithRetry } from './actions/switchover.ts';
+import { readSyncSettings, setSyncNodeCount, syncNodeCount, waitForSyncStandby } from './actions/sync.ts';
+import { isSyncRole } from './rows.ts';
+
+export const patroniScaleDown: ScaleDownRules = {
+  settings: readSyncSettings,
+  /** True while there are more sync standbys than configured, because it is unknown which one Patroni drops next. */
+  settling({ report: { patroni } }, settings) {
+    if (patroni?.syncMode !== 'on') return false;
+    const wanted = Number(settings[syncNodeCount] ?? 1);
+    return patroni.members.filter(({ role }) => role === 'sync_standby').length > wanted;
+  },
+  /** In strict synchronous mode, a single remaining member has no standby to confirm its commits. */
+  obstacle({ seen, stays, settings }) {
+    const { syncMode = 'off', members = [] } = seen.report.patroni ?? {};
+    const [only, ...more] = members.filter(({ name }) => stays(name));
+    const alone = only !== undefined && more.length === 0 && members.length > 1;
+    if (settings.synchronous_mode_strict !== true || syncMode === 'off' || !alone) return null;
+    return `${only.name} alone would take no writes, since Patroni has synchronous_mode_strict: take that setting out first`;
+  },
+  move,
+  /** Commits wait for a stopped sync standby until Patroni's next cycle. */
+  effects(seen, sizes) {
+    const { syncMode = 'off' } = seen?.report.patroni ?? {};
+    return [
+      ...(sizes.leave && syncMode !== 'off'
+        ? ['commits may wait for a moment, 3 s at most, when the sync standby stops']
+        : []),
+      ...redundancyWarnings('Postgres', sizes),
+    ];
+  },
+};
+
+type HandoverPlan = {
+  readonly from: string;
+  readonly to: string;
+  /** The `synchronous_node_count` that makes `to` a sync standby; null if synchronous mode is off. */
+  readonly standbys: number | null;
+  /** Whether `to` can be switched over to already. In synchronous mode, it must be a sync standby first. */
+  readonly confirms: boolean;
+};
+
+function move({ seen: { report }, stays }: ScaleDownContext): PlannedSwitchover | string | null {
+  const { patroni } = report;
+  const members = patroni?.members ?? [];
+  const staying = members.filter(({ name }) => stays(name));
+  if (patroni === null || staying.length === members.length || staying.length === 0) return null;
+  const { leader } = patroni;
+  if (leader === null)
+    return 'nobody leads Patroni, so what the staying members lack cannot be known: wait for a leader';
+  if (stays(leader)) return null;
+  if (patroni.paused) return `${leader} leads Patroni and leaves, but Patroni is in maintenance mode: resume it first`;
+  const to = bestCandidateOf(staying);
+  if (to === undefined) return `${leader} leads Patroni and leaves, and none of those that stay may take over`;
+  const standbys = patroni.syncMode === 'off' ? null : members.length - 1;
+  const plan: HandoverPlan = {
+    from: leader,
+    to: to.name,
+    standbys,
+    confirms: standbys === null || isSyncRole(to.role),
+  };
+  return {
+    system: 'patroni',
+    from: leader,
+    to: to.name,
+    ready: to.reading === 'ok' && to.state === 'streaming',
+    effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, connections to ${leader} end`,
+    steps: (settings) => stepsOf(plan, settings[syncNodeCount] ?? null),
+    begin: (access) => begin(plan, access),
+    // Wait until the old leader streams again. Stopping it earlier could leave a half-rewound data directory.
+    follows: (now) => now.report.patroni?.members.find(({ name }) => name === leader)?.state === 'streaming',
+  };
+}
+
+const bestCandidateOf = (staying: PatroniReport['members']): PatroniReport['members'][number] | undefined =>
+  staying
+    .filter(({ tags }) => tags.nofailover !== true && tags.nosync !== true && tags.failover_priority !== 0)
+    .toSorted(
+      (a, b) =>
+        Number(isSyncRole(b.role)) - Number(isSyncRole(a.role)) ||
+        Number(b.state === 'streaming') - Number(a.state === 'streaming') ||
+        (a.lagBytes ?? 0) - (b.lagBytes ?? 0) ||
+        byName(a, b),
+    )[0];
+
+function stepsOf(
+  { from, to, standbys, confirms }: HandoverPlan,
+  before: unknown,
+): ReturnType<PlannedSwitchover['steps']> {
+  const count = (value: unknown) => formatPatroniRequest('PATCH', '/config', { [syncNodeCount]: value });
+  const first = {
+    kind: 'patroni-sync',
+    names: [to],
+    text: `commits wait for ${to} too, until it leads`,
+    literal: `${count(standbys)}; once it leads, as it was before: ${count(before)}`,
+  };
+  return [
+    ...(confirms ? [] : [first]),
+    {
+      kind: 'patroni-switchover',
+      names: [to, from],
+      text: `${to} takes over from ${from}`,
+      literal: formatPatroniRequest('POST', '/switchover', { leader: from, candidate: to }),
+    },
+  ];
+}
+
+/** Allows several Patroni cycles for the choice of sync standbys to stabilise. */
+const syncTimeoutMs = 20_000;
+const retryDelayMs = 500;
+
+async function begin(plan: HandoverPlan, access: readonly Access[]): Promise<PreparedSwitchover> {
+  const undo = plan.standbys === null ? null : await createPatroniConfigUndo(access);
+  return {
+    undo,
+    putBack: async () => (undo === null ? null : undoPatroniConfigChange(undo, access)),
+    run: (dependencies) => takeOver(plan, access, dependencies),
+  };
+}
+
+async function takeOver(
+  plan: HandoverPlan,
+  access: readonly Access[],
+  dependencies: SwitchoverDependencies,
+): Promise<void> {
+  const { from, to, standbys, confirms } = plan;
+  const { means, say, signal, onStep, turn } = dependencies;
+  await turn();
+  const deadline = performance.now() + syncTimeoutMs;
+  for (let needsSync = !confirms; ; needsSync = true) {
+    if (needsSync) await makeSyncStandby(plan, access, dependencies);
+    signal.throwIfAborted();
+    onStep('patroni-switchover');
+    try {
+      await switchOverWithRetry({ access, leader: from, candidate: to }, say);
+      break;
+    } catch (error) {
+      const isSyncOnly = standbys !== null && error instanceof StackError && /sync_standby/.test(error.message);
+      if (!isSyncOnly || performance.now() > deadline) throw error;
+      // Patroni has since picked another sync standby, as it does right after an earlier change was undone.
+      say(`commits do not wait for ${to} any more`);
+      await sleep(retryDelayMs, undefined, { signal });
+    }
+  }
+  await means.until(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
+    deadlineMs: takeoverTimeoutMs,
+    what: `${to} leads and takes writes`,
+    signal,
+  });
+  say(`${to} leads instead of ${from}`);
+}
+
+async function makeSyncStandby(
+  { from, to, standbys }: HandoverPlan,
+  access: readonly Access[],
+  { say, signal, onStep }: SwitchoverDependencies,
+): Promise<void> {
+  onStep('patroni-sync');
+  await setSyncNodeCount(access, from, standbys);
+  await waitForSyncStandby(access, { leader: from, candidate: to }, signal);
+  say(`commits wait for ${to} too, for now`);
+}

@@ -1,0 +1,111 @@
+import { StackError, toProblem } from '../../base/errors.ts';
+import { sanitizeLine } from '../../base/format.ts';
+import type { Access, Credentials } from '../../engine/types.ts';
+import { fallbackOnStackError, memberConfig } from '../find/config.ts';
+import { withMemberTimeout } from '../kit/deadline.ts';
+import { socketFailure } from '../kit/failures.ts';
+import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
+import type { RunningMember } from '../system.ts';
+import type { PgbouncerFile } from './configuration.ts';
+import { readPgbouncerStatus } from './console.ts';
+import { pgbouncerDiscovery } from './find.ts';
+import { loginsOf } from './logins.ts';
+import { consoleDatabase } from './parse-status.ts';
+
+type Postgres = NonNullable<Access['postgres']>;
+
+const attemptTimeoutMs = 3_000;
+/** The search is limited because it delays the drill, and the pooler logs every refused login. */
+const searchTimeoutMs = 15_000;
+const maxLogins = 4;
+
+/** The start time, in microseconds, identifies a server uniquely, even among clones. Any user may read it. */
+const primaryQuery = 'select extract(epoch from pg_postmaster_start_time())::text as id where not pg_is_in_recovery()';
+
+/** Finds a database and login that reach the primary through each pooler. @throws StackError if no pooler has any */
+export async function findPooledRoutes(
+  proxies: readonly RunningMember[],
+  direct: readonly Access[],
+): Promise<readonly Access[]> {
+  const servers = direct.flatMap(({ postgres }) => postgres ?? []);
+  const [first] = servers;
+  if (first === undefined || proxies.length === 0) return [];
+  const ids = await Promise.all(
+    servers.map((server) => primaryId(server, 'PostgreSQL').catch(fallbackOnStackError(null))),
+  );
+  const primaries = ids.filter((id) => id !== null);
+  const results = await Promise.all(proxies.map((proxy) => findRoute(proxy, first, primaries)));
+  const found = results.filter((result) => typeof result !== 'string');
+  if (found.length === 0) throw new StackError('precondition', results.join('; '));
+  return found;
+}
+
+/** Returns the first database and login that reach the primary, or a message explaining why none does. */
+async function findRoute(
+  proxy: RunningMember,
+  direct: Postgres,
+  primaries: readonly string[],
+): Promise<Access | string> {
+  const { access } = proxy;
+  const { databases, logins } = await candidatesOf(proxy, direct);
+  const reasons = new Map<string, string>();
+  const endsAt = performance.now() + searchTimeoutMs;
+  for (const database of databases) {
+    for (const credentials of logins) {
+      if (performance.now() > endsAt) break;
+      const postgres: Postgres = { ...direct, endpoint: access.endpoint, pooled: true, database, credentials };
+      try {
+        const id = await primaryId(postgres, access.member.name);
+        if (id !== null && primaries.includes(id)) return { ...access, postgres };
+        reasons.set(database, id === null ? 'leads to a standby' : 'leads to another server');
+        break;
+      } catch (error) {
+        const { kind, message } = toProblem(error);
+        if (!reasons.has(database)) reasons.set(database, message);
+        // Try another login only if the server rejected this one; other errors do not depend on the user.
+        if (kind !== 'unauthorized' && kind !== 'rejected') break;
+      }
+    }
+  }
+  const tried = [...reasons].map(([database, reason]) => `${sanitizeLine(database)}: ${reason}`).join('; ');
+  return `no database of ${access.member.name} leads to the primary with a known login (${tried})`;
+}
+
+/** Databases and logins, likeliest first. Only names in [databases] work, unless it has `*` (pgbouncer.org/config.html). */
+async function candidatesOf({ engine, details, access }: RunningMember, direct: Postgres) {
+  const [config, poolerStatus] = await Promise.all([
+    memberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)),
+    readPgbouncerStatus(access).catch(fallbackOnStackError(null)),
+  ]);
+  const file = (config?.file ?? {}) as Partial<PgbouncerFile>;
+  const listed = [...(poolerStatus?.databases.map(({ name }) => name) ?? []), ...(file.databases ?? [])];
+  const isServed = listed.includes('*') || listed.includes(direct.database);
+  const databases = isServed ? [direct.database, ...listed] : [...listed, direct.database];
+  const known = [access.credentials, ...(config === null ? [] : loginsOf(config))].filter(
+    ({ password }) => password !== null,
+  );
+  const logins = new Map<string, Credentials>(
+    [direct.credentials, ...known].map((login) => [JSON.stringify([login.username, login.password]), login]),
+  );
+  return {
+    databases: [...new Set(databases)].filter((name) => name !== '*' && name !== consoleDatabase),
+    logins: [...logins.values()].slice(0, maxLogins),
+  };
+}
+
+/** Returns the ID of the server behind a connection, or null if that server is a standby. @throws StackError */
+async function primaryId(postgres: Postgres, subject: string): Promise<string | null> {
+  if (postgres.endpoint === null)
+    throw new StackError('unreachable', `${subject} has no published port and no address`);
+  const client = openPostgresClient(postgres.endpoint, postgres);
+  try {
+    const [row] = await withMemberTimeout(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
+    return row?.id ?? null;
+  } catch (error) {
+    throw error instanceof StackError
+      ? error
+      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
+  } finally {
+    client.close();
+  }
+}

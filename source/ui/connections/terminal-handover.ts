@@ -1,0 +1,178 @@
+import { spawnSync } from 'node:child_process';
+import { openSync } from 'node:fs';
+import { setImmediate as tick } from 'node:timers/promises';
+import { ReadStream } from 'node:tty';
+import type { FramePacer } from '../terminal/frame-pacer.ts';
+
+/** Passed to the code that temporarily controls the terminal. */
+export type TerminalSession = {
+  /** Aborted when paws-top needs the terminal back. */
+  readonly signal: AbortSignal;
+  readonly print: (text: string) => void;
+  /** Resolves when the user presses Enter or Ctrl+C. */
+  readonly entered: () => Promise<void>;
+};
+
+export type TerminalHandover = {
+  /** Whether the terminal is currently handed over. */
+  readonly lent: () => boolean;
+  /**
+   * Hands the terminal over while `during` runs. `suspend` is Ink's function that releases and reacquires the screen.
+   * Afterwards the terminal is reset and the screen is redrawn. Rethrows errors from `during`.
+   */
+  lend(suspend: Suspend, during: (session: TerminalSession) => Promise<void>): Promise<void>;
+  /** Requests the terminal back. Resolves once it is returned, or after 1.5 s. Returns null if it is not handed over. */
+  reclaim(): Promise<void> | null;
+  /** Resets the terminal synchronously, for a process that exits without waiting. */
+  seize(): void;
+  /** Handles Ctrl+C: ends a wait for Enter. Otherwise the key is meant for the program that has the terminal. */
+  interrupted(): void;
+};
+
+export type Suspend = (during: () => Promise<void>) => Promise<unknown>;
+
+/** Saves and restores the terminal's line discipline settings. Tests substitute their own implementation. */
+export type TtySettings = { save(): string | null; restore(saved: string): void };
+
+type Options = {
+  readonly stdin: NodeJS.ReadStream;
+  readonly stdout: NodeJS.WriteStream;
+  /** Used to wait until the terminal has answered pending queries before it is handed over. */
+  readonly pace?: Pick<FramePacer, 'quiet' | 'resume'>;
+  /** Escape sequences that set the terminal modes the UI needs. */
+  readonly modes: string;
+  readonly settings?: TtySettings;
+  readonly openInput?: () => ReadStream;
+};
+
+const reclaimTimeoutMs = 1_500;
+
+/**
+ * Disables all mouse and focus reporting modes (see xterm's ctlseqs). A killed program leaves them enabled, and the
+ * terminal then sends every click as input.
+ */
+export const disableMouseAndFocusReports = '\x1b[?9;1000;1001;1002;1003;1004;1005;1006;1015;1016l';
+
+/** Restores the terminal modes that the next program expects. */
+export const defaultTerminalModes = `${disableMouseAndFocusReports}\x1b[?7h`;
+/**
+ * Sets the modes the UI needs. Line wrap is off: if the terminal measures a line wider than we do and wraps it, all
+ * later updates land one row too low. Only clicks and the wheel are reported, in SGR encoding, which has no width
+ * limit.
+ */
+export const uiTerminalModes = (mouse: boolean): string => `${mouse ? '\x1b[?1000;1006h' : ''}\x1b[?7l`;
+
+/**
+ * Resets the other terminal state that a killed program may leave behind: scroll region (the cursor is saved and
+ * restored, because setting the region moves it), keyboard modes, bracketed paste, reverse video, insert mode,
+ * line-drawing characters, colour and cursor style.
+ */
+const resetSequence = [
+  ...[
+    '\x1b7',
+    '\x1b[r',
+    '\x1b8',
+    '\x1b[>4m',
+    '\x1b[?1l',
+    '\x1b>',
+    disableMouseAndFocusReports,
+    '\x1b[?2004l',
+    '\x1b[?2026l',
+  ],
+  ...['\x1b[?5l', '\x1b[4l', '\x0f', '\x1b(B', '\x1b[0m', '\x1b[0 q', '\x1b[?25h'],
+].join('');
+
+/** Uses stty, which every Unix has. Node does not expose the terminal settings and assumes those it finds are correct. */
+const stty: TtySettings = {
+  save() {
+    const { status, stdout } = spawnSync('stty', ['-g'], { stdio: ['inherit', 'pipe', 'ignore'], timeout: 1_000 });
+    return status === 0 ? stdout.toString().trim() : null;
+  },
+  restore(saved) {
+    spawnSync('stty', [saved], { stdio: ['inherit', 'ignore', 'ignore'], timeout: 1_000 });
+  },
+};
+
+/** Creates an object that hands the terminal over to other programs, one at a time. */
+export function createTerminalHandover(options: Options): TerminalHandover {
+  const { stdin, stdout, pace, modes, settings = stty } = options;
+  let session: { readonly abort: AbortController; readonly over: Promise<void>; putRight(): void } | null = null;
+  let endEnterWait: (() => void) | null = null;
+
+  /** Waits for Enter on a second stream, so that Ink's input stream stays untouched. */
+  const entered = (): Promise<void> =>
+    new Promise((resolve) => {
+      const input = (options.openInput ?? openInput)();
+      const done = (): void => {
+        endEnterWait = null;
+        input.destroy();
+        resolve();
+      };
+      endEnterWait = done;
+      input.once('data', done);
+      input.once('end', done);
+      input.once('error', done);
+    });
+
+  return {
+    lent: () => session !== null,
+
+    async lend(suspend, during) {
+      // The previous handover has finished, but Ink may still be redrawing.
+      while (session !== null) await session.over;
+      const abort = new AbortController();
+      const { promise: over, resolve } = Promise.withResolvers<void>();
+      let saved: string | null = null;
+      let isRestored = true;
+      const putRight = (): void => {
+        if (isRestored) return;
+        isRestored = true;
+        if (saved !== null) settings.restore(saved);
+        // Ink starts drawing at the beginning of the cursor's line, so move to a new line.
+        stdout.write(`${resetSequence}${modes}\r\n`);
+      };
+      session = { abort, over, putRight };
+      try {
+        stdout.write(disableMouseAndFocusReports);
+        await pace?.quiet();
+        if (abort.signal.aborted) return;
+        await suspend(async () => {
+          // Ink stopped listening, but a pending read would consume the next key. Pausing cancels it after a tick.
+          await tick();
+          stdin.pause();
+          await tick();
+          saved = settings.save();
+          isRestored = false;
+          stdout.write(defaultTerminalModes);
+          try {
+            await during({ signal: abort.signal, print: (text) => stdout.write(text), entered });
+          } finally {
+            putRight();
+          }
+        });
+      } finally {
+        session = null;
+        pace?.resume();
+        resolve();
+      }
+    },
+
+    reclaim() {
+      if (session === null) return null;
+      const { abort, over } = session;
+      abort.abort();
+      endEnterWait?.();
+      return Promise.race([over, new Promise<void>((resolve) => setTimeout(resolve, reclaimTimeoutMs))]);
+    },
+
+    seize() {
+      session?.putRight();
+    },
+
+    interrupted() {
+      endEnterWait?.();
+    },
+  };
+}
+
+const openInput = (): ReadStream => new ReadStream(openSync('/dev/tty', 'r'));
