@@ -73,7 +73,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'long',
-          include: ['**/*.long.ts', 'terminal/{actions,consoles,kill}.alone.ts', 'drills/journal/dead-man.beside.ts'],
+          include: ['**/*.long.ts', 'terminal/{actions,consoles,kill}.alone.ts', 'drills/journal/watchdog.beside.ts'],
           ...alone,
           provide: { ...once, thorough: true },
           sequence: { groupOrder: 4 },

@@ -14,7 +14,7 @@ export type Stage = {
   readonly press: (key: string, expected: Condition, timeoutMs?: number) => Promise<void>;
   /** Types text one letter at a time, waiting for each letter to appear. */
   readonly type: (text: string) => Promise<void>;
-  /** Records a cue; see `filmOf`. */
+  /** Records a cue; see `renderGif`. */
   readonly cue: (text: string) => void;
   /** Waits until the on-screen clock has advanced by this many seconds. */
   readonly watch: (seconds: number) => Promise<void>;

@@ -14,7 +14,7 @@ import { details, fakeEngine } from '../helpers/fake-engine.ts';
 // The undo reports the password that it would use for redis1.
 vi.mock('../../source/systems/redis/actions/switchover-cleanup.ts', async (original) => ({
   ...(await original<object>()),
-  settleRedis: async (_: unknown, access: readonly Access[]) =>
+  cleanUpRedisSwitchover: async (_: unknown, access: readonly Access[]) =>
     access.find(({ member }) => member.name === 'redis1')?.credentials.password,
 }));
 

@@ -43,7 +43,7 @@ export async function heal(
 }
 
 /**
- * The startup check of every other command, run when `anythingLeft` finds something. Reports what a watchdog has undone
+ * The startup check of every other command, run when `hasJournalLeftovers` finds something. Reports what a watchdog has undone
  * and, if `heal` is set, undoes faults that other processes left behind. Prints each through `say`; never throws.
  * Resolves with the entries that are still left behind.
  */

@@ -17,7 +17,7 @@ export const recordKinds = {
   events: 4,
   /** A drill report, as compressed JSON. */
   drill: 5,
-  /** The values of every metric in the minute that starts at the record's time, as compressed JSON (`MinuteFigures`). */
+  /** The values of every metric in the minute that starts at the record's time, as compressed JSON (`MinuteMetrics`). */
   figures: 6,
 } as const;
 export type RecordKind = (typeof recordKinds)[keyof typeof recordKinds];

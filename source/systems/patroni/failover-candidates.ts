@@ -22,7 +22,7 @@ function failoverLagOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader:
 }
 
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
-export const isFailoverCandidate = (
+const isFailoverCandidate = (
   node: PatroniNode,
   row: PatroniRow,
   leader: PatroniNode,

@@ -65,8 +65,8 @@ test('a closed matcher rejects pending and new requests', async () => {
 
 test('a pending request keeps the process alive, but an idle worker does not', async () => {
   const module = JSON.stringify(join(import.meta.dirname, '../../../source/logs/finder/finder-matcher.ts'));
-  const script = `const { createMatcher } = await import(${module});
-    console.log(JSON.stringify(await createMatcher('b').test(['abc', 'xyz'])));`;
+  const script = `const { createRegexMatcher } = await import(${module});
+    console.log(JSON.stringify(await createRegexMatcher('b').test(['abc', 'xyz'])));`;
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], {
     timeout: 20_000,
   });

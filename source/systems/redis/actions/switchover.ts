@@ -47,7 +47,7 @@ export type RedisSwitchoverResult = { readonly at: number; readonly text: string
  * caught up and the old one replicates from it, so only one master ever accepts writes. Paused writes then fail with
  * READONLY.
  * On failure, priorities are restored, and writes are unpaused if the failover has not begun. If it has begun, the
- * caller must run `settleRedis`, which determines the current master.
+ * caller must run `cleanUpRedisSwitchover`, which determines the current master.
  * No built-in command does this: SENTINEL FAILOVER leaves the old master writable for about 10 s, and the Sentinels
  * work against Redis' own FAILOVER TO. @throws StackError
  */
@@ -212,7 +212,7 @@ async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogSte
     await releaseClients(master);
     return at;
   } catch (error) {
-    // Once the failover has begun, stay paused: the old master's writes could be lost. `settleRedis` cleans up.
+    // Once the failover has begun, stay paused: the old master's writes could be lost. `cleanUpRedisSwitchover` cleans up.
     if (!begun) {
       await master.session.ask(['client', 'unpause']).catch(() => undefined); // expires anyway
       logStep(`${master.member.name} lets no write wait any more`);
