@@ -82,9 +82,12 @@ const submitAction = (server: string, action: string) =>
 test('writes and sessions that still go to a former leader are reported', async () => {
   const leader = await leaderOf();
   const others = members.filter((name) => name !== leader);
-  onTestFinished(async () => {
+  const restoreProxy = async () => {
     await submitAction(leader, 'ready');
     for (const name of members) await submitAction(name, 'ehlth');
+  };
+  onTestFinished(async () => {
+    await restoreProxy();
     await waitUntilHealthy();
   }, 120_000);
   for (const name of members) await submitAction(name, 'dhlth');
@@ -93,6 +96,8 @@ test('writes and sessions that still go to a former leader are reported', async 
   await execInService(from, `${psql(5000, 'select pg_sleep(90)').replace('psql', 'setsid -f psql')} >/dev/null 2>&1`);
   await eventually(async () => ((await routesOf())[0]?.sessions === 1 ? true : null), 10_000);
   const resume = await injectFaultForTest('pause', leader);
+  // Hooks run in reverse, and the fault's own hook waits for OK, which a drained server prevents.
+  onTestFinished(restoreProxy);
   await eventually(async () => (others.includes(await leaderOf()) ? true : null), 60_000);
   const next = await leaderOf();
   expect(await waitForReason(new RegExp(`^haproxy sends writes \\(primary\\) to ${leader}, but ${next} leads$`))).toBe(
