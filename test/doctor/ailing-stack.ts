@@ -7,7 +7,7 @@ import { docker, eventually } from '../helpers/stack.ts';
 /** A separate test stack in which nearly everything is misconfigured. It shares nothing with the main stack. */
 export const project = 'paws-ailing';
 const password = 'ailing-secret';
-const subnet = '172.29.77';
+const subnet = '10.213.76';
 
 type Service = {
   readonly image: 'redis' | 'etcd' | 'patroni';

@@ -30,7 +30,7 @@ test('without an engine the doctor explains how to get one, still checks the mac
 });
 
 const project = 'paws-doctor';
-const subnet = '172.29.78.0/24';
+const subnet = '10.213.79.0/24';
 const fileOf = (password: string) => `
 services:
   database:

@@ -5,7 +5,7 @@ import { docker, eventually } from '../helpers/stack.ts';
 /** Labels the disposable containers and network that fault tests break. They are separate from the stack. */
 const label = 'paws-top.test';
 const network = 'paws-top-faults';
-const subnet = '172.29.78';
+const subnet = '10.213.78';
 
 /**
  * The test server in each container. It answers `ping` and `bulk` (64 KiB) lines, proxies to another container after

@@ -176,7 +176,7 @@ test('isolate disconnects the network, and the undo restores the address, aliase
 
 test('the undo corrects a container that was reconnected with another address and no aliases', async () => {
   const { mend } = await injectFault({ kind: 'isolate' });
-  const wrong = { network: 'paws-top-faults', ipv4: '172.29.78.99', ipv6: null, aliases: [], links: [] };
+  const wrong = { network: 'paws-top-faults', ipv4: '10.213.78.99', ipv6: null, aliases: [], links: [] };
   await engine.control.connect(ids.victim, wrong);
   expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
   await waitForPong('peer', 'victim-two');
