@@ -70,7 +70,7 @@ test('without synchronous replication, writes acknowledged after replication is 
   // The system does not guarantee zero data loss, so only the drill file's stricter limit fails.
   expect(report).toMatchObject({ verdict: 'failed', healed: true, why: expect.stringMatching(/^patroni.*asked for/) });
   const { phases, writes, lostWrites, failures } = resultOf(report, 'patroni');
-  expect(failures).toEqual([]);
+  expect(failures).toEqual([expect.stringContaining(`${writes.lost} acknowledged writes lost, at most 0`)]);
   expect(writes.durability).toMatch(/^asynchronous/);
   expect(writes.lost).toBeGreaterThan(20); // 2 s at 2 × 20 writes per second, minus those in flight
   expect(lostWrites).toHaveLength(Math.min(100, writes.lost ?? 0)); // the report lists at most 100
