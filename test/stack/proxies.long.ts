@@ -92,8 +92,11 @@ test('writes and sessions that still go to a former leader are reported', async 
   }, 120_000);
   for (const name of members) await submitAction(name, 'dhlth');
   const [from = ''] = others;
-  // With setsid, the session outlives the command that starts it.
-  await execInService(from, `${psql(5000, 'select pg_sleep(90)').replace('psql', 'setsid -f psql')} >/dev/null 2>&1`);
+  // With setsid, the session outlives the command that starts it. The terminal may hang up before setsid has detached.
+  await execInService(
+    from,
+    `trap '' HUP; ${psql(5000, 'select pg_sleep(90)').replace('psql', 'setsid -f psql')} >/dev/null 2>&1`,
+  );
   await eventually(async () => ((await routesOf())[0]?.sessions === 1 ? true : null), 10_000);
   const resume = await injectFaultForTest('pause', leader);
   // Hooks run in reverse, and the fault's own hook waits for OK, which a drained server prevents.
