@@ -4,7 +4,7 @@ import { waitForReason } from '../doctor/advice.ts';
 import { longestGap, startIndependentClient } from '../drills/outsider.ts';
 import { withActions } from '../helpers/acting.ts';
 import { runCli } from '../helpers/cli.ts';
-import { execInService, resultOf, runDrillWithReport } from '../helpers/drill.ts';
+import { execInService, resultOf, runDrillWithReport, sql } from '../helpers/drill.ts';
 import { eventually, injectFaultForTest, okReport, projectArgs, status, waitUntilHealthy } from '../helpers/stack.ts';
 import { withActionDependencies } from '../helpers/stack-means.ts';
 import { expectWithinMs } from '../helpers/within.ts';
@@ -90,6 +90,8 @@ test('writes and sessions that still go to a former leader are reported', async 
     await restoreProxy();
     await waitUntilHealthy();
   }, 120_000);
+  // The test counts sessions, so end those that a pool or an earlier attempt still holds.
+  await sql(leader, "select pg_terminate_backend(pid) from pg_stat_activity where client_addr = '172.28.5.1'");
   for (const name of members) await submitAction(name, 'dhlth');
   const [from = ''] = others;
   // With setsid, the session outlives the command that starts it. The terminal may hang up before setsid has detached.
