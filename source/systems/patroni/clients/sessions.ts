@@ -49,17 +49,35 @@ export function openSessionsProbe(access: Access, deadlineMs: number): Probe<rea
   const endpoint = postgres?.endpoint ?? null;
   const subject = subjectOf(`Postgres of ${access.member.name}`, endpoint);
   const login = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
+  const toSessions = createSessionMapper();
   return createPersistentProbe({
     subject,
     endpoint,
     deadlineMs,
     open: (to) => openPostgresClient(to, login),
-    ask: async (client) => (await client.query<ActivityRow>(sessionsQuery)).map(sessionOf),
+    ask: async (client) => toSessions(await client.query<ActivityRow>(sessionsQuery)),
     explain: (error) => classifyPostgresError(error, subject),
   });
 }
 
-const sessionOf = (row: ActivityRow): Session => ({
+/** Most statements are the same as in the previous poll, so their redacted text is reused instead of tokenising them again. */
+function createSessionMapper(): (rows: readonly ActivityRow[]) => readonly Session[] {
+  let previous = new Map<string, string>();
+  return (rows) => {
+    const current = new Map<string, string>();
+    const sessions = rows.map((row) => {
+      const isTruncated = row.partial === true || row.truncated === true;
+      const key = `${isTruncated} ${row.query ?? ''}`;
+      const query = current.get(key) ?? previous.get(key) ?? redactSql(row.query ?? '', isTruncated);
+      current.set(key, query);
+      return sessionOf(row, query);
+    });
+    previous = current;
+    return sessions;
+  };
+}
+
+const sessionOf = (row: ActivityRow, query: string): Session => ({
   id: row.id ?? '',
   user: row.user ?? '',
   database: row.database ?? '',
@@ -72,6 +90,6 @@ const sessionOf = (row: ActivityRow): Session => ({
   sinceMs: Math.max(0, row.since_ms ?? 0),
   waits: row.waits,
   blockedBy: [...new Set(row.blocked_by)],
-  query: redactSql(row.query ?? '', row.partial === true || row.truncated === true),
+  query,
   statement: { text: row.query ?? '', partial: row.partial === true },
 });
