@@ -15,10 +15,14 @@ export const problemKinds = [
   'internal', // a bug in paws-top
 ] as const;
 export type ProblemKind = (typeof problemKinds)[number];
+/** A stable identifier for scripts and tests: the kind, optionally followed by the case, as in `usage.unknown-flag`. */
+export type ErrorCode = ProblemKind | `${ProblemKind}.${string}`;
 
 /** An error as plain data that can be stored in a reading, printed and serialised. */
 export type Problem = {
   readonly kind: ProblemKind;
+  /** Absent if the kind says it all, and in recordings of version 0.1.0. */
+  readonly code?: ErrorCode;
   /** One line that describes the failure or how to fix it. Must not contain secrets. */
   readonly message: string;
   /** The underlying cause in one line, or null. */
@@ -29,12 +33,14 @@ export type Problem = {
 /** The only error class that paws-top throws deliberately. */
 export class StackError extends Error {
   readonly kind: ProblemKind;
+  readonly code: ErrorCode;
   readonly tookMs: number | null;
 
-  constructor(kind: ProblemKind, message: string, options: { cause?: unknown; tookMs?: number } = {}) {
+  constructor(code: ErrorCode, message: string, options: { cause?: unknown; tookMs?: number } = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = 'StackError';
-    this.kind = kind;
+    this.code = code;
+    this.kind = code.split('.', 1)[0] as ProblemKind;
     this.tookMs = options.tookMs ?? null;
   }
 }
@@ -42,11 +48,12 @@ export class StackError extends Error {
 /** Converts any thrown value to a `Problem`. Errors other than `StackError` get the kind `internal`. */
 export function toProblem(error: unknown, tookMs: number | null = null): Problem {
   const cause = error instanceof Error && error.cause !== undefined ? firstLine(error.cause) : null;
-  if (error instanceof StackError) {
-    return { kind: error.kind, message: error.message, cause, tookMs: error.tookMs ?? tookMs };
-  }
-  return { kind: 'internal', message: firstLine(error), cause, tookMs };
+  if (!(error instanceof StackError)) return { kind: 'internal', message: firstLine(error), cause, tookMs };
+  const { kind, code, message } = error;
+  return { kind, ...(code === kind ? {} : { code }), message, cause, tookMs: error.tookMs ?? tookMs };
 }
+
+export const errorCodeOf = (problem: Problem): ErrorCode => problem.code ?? problem.kind;
 
 function firstLine(error: unknown): string {
   const text = error instanceof Error ? error.message || error.name : String(error);

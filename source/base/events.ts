@@ -15,6 +15,8 @@ export type StackEvent = {
   /** The affected member or container, or null. */
   readonly subject: string | null;
   readonly level: 'good' | 'info' | 'warning' | 'bad';
+  /** A stable identifier such as `patroni.leader-changed`. Each is listed in manual/codes.md. */
+  readonly code?: `${string}.${string}`;
   readonly text: string;
   /** The fact that it states, used to merge duplicates from several sources; null if only one source reports it. */
   readonly fact: Fact | null;

@@ -1,12 +1,19 @@
-import type { Level, Reason } from '../stack/report.ts';
+import type { Level, Reason, ReasonCode } from '../stack/report.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
 import { list } from './format.ts';
 import { describeMemberProblem, isStartingOrPending, type MemberWithPresence } from './presence.ts';
 import type { SystemName } from './topology.ts';
 
 /** Creates a verdict reason, optionally about a specific member. */
-export const createReason = (system: Reason['system'], level: Level, member: string | null, text: string): Reason =>
-  member === null ? { system, level, text } : { system, member, level, text };
+export function createReason(
+  id: ReasonCode | Reason['system'],
+  level: Level,
+  member: string | null,
+  text: string,
+): Reason {
+  const [system, code] = [id.split('.', 1)[0] as Reason['system'], id as ReasonCode];
+  return { system, ...(member === null ? {} : { member }), level, code, text };
+}
 
 /** Formats a member's name with its role: `patroni2 (leader)`. */
 export const nameWithRole = (name: string, role: string | null): string => (role === null ? name : `${name} (${role})`);

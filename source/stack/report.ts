@@ -6,8 +6,12 @@ import type { StrandedClient, UnhealedFault } from './snapshot.ts';
 /** These types define the output of `status --json` and the data that the UI renders. Times are ms, sizes are bytes. */
 export type Level = 'ok' | 'degraded' | 'down' | 'unknown';
 
+/** A stable identifier such as `patroni.no-leader`. Each is listed in manual/codes.md. */
+export type ReasonCode = `${Reason['system']}.${string}`;
+
 export type Reason = {
   readonly system: SystemName | 'containers' | 'engine';
+  readonly code?: ReasonCode;
   readonly member?: string;
   /** The cluster name, if the system has several clusters. */
   readonly cluster?: string;
