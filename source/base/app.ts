@@ -17,7 +17,7 @@ export type App =
 /** Reports a validation error, optionally with the offending key. */
 type Fail = (problem: string, key?: string) => never;
 
-/** Parses a URL, an app object, or a list of either. Calls `fail` with a sentence fragment if the value is invalid. */
+/** Parses a URL, an app object, or a list of either. Calls `fail` if the value is invalid. */
 export function parseApps(value: unknown, fail: Fail): readonly App[] {
   if (value === undefined || value === null) return [];
   return (Array.isArray(value) ? value : [value]).map((one: unknown) => parseApp(one, fail));
@@ -25,15 +25,15 @@ export function parseApps(value: unknown, fail: Fail): readonly App[] {
 
 function parseApp(value: unknown, fail: Fail): App {
   if (typeof value === 'string') return { url: parseAppUrl(value, fail) };
-  if (typeof value !== 'object' || value === null) return fail('an app is a URL, or has the keys url or command');
+  if (typeof value !== 'object' || value === null) return fail('an app must be a URL or a mapping with url or command');
   const given = value as Readonly<Record<string, unknown>>;
   const { url, command, method, headers, body, status, text } = given;
   if (typeof command === 'string' && command.trim() !== '' && url === undefined) return { command };
-  if (typeof url !== 'string') return fail('an app needs a url or a command');
+  if (typeof url !== 'string') return fail('an app requires a url or a command');
   if (status !== undefined && !/^[1-5]\d\d$/.test(String(status)))
-    return fail('the status of an app is a number such as 200', 'status');
+    return fail('the app status must be an HTTP status code such as 200', 'status');
   if (method !== undefined && !/^[a-z-]+$/i.test(String(method)))
-    return fail('the method of an app is a word such as POST', 'method');
+    return fail('the app method must be an HTTP method such as POST', 'method');
   return {
     url: parseAppUrl(url, fail),
     ...(method === undefined ? {} : { method: String(method).toUpperCase() }),
@@ -48,10 +48,8 @@ function parseApp(value: unknown, fail: Fail): App {
 function parseAppUrl(text: string, fail: Fail): string {
   const url = URL.parse(text);
   if (url !== null && !isDecodable(`${url.username}:${url.password}`))
-    return fail('a % in the password of an app is written %25', 'url');
-  return url !== null && /^https?:$/.test(url.protocol)
-    ? text
-    : fail('the URL of an app begins with http:// or https://', 'url');
+    return fail('a % in the password of an app URL must be written as %25', 'url');
+  return /^https?:$/.test(url?.protocol ?? '') ? text : fail('the app URL must begin with http:// or https://', 'url');
 }
 
 function isDecodable(text: string): boolean {
@@ -64,15 +62,11 @@ function isDecodable(text: string): boolean {
 }
 
 function parseAppHeaders(value: unknown, fail: Fail): Readonly<Record<string, string>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return fail('headers of an app have names');
-  const headers = Object.entries(value).map(
-    ([name, one]) =>
-      [
-        name,
-        typeof one === 'object' ? fail(`the header ${JSON.stringify(name)} of an app has no text`) : String(one),
-      ] as const,
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return fail('app headers must be a mapping');
+  const headers = Object.entries(value).map(([name, given]): [string, string] =>
+    typeof given === 'object' ? fail(`the app header ${JSON.stringify(name)} must be a string`) : [name, String(given)],
   );
   return headers.every(([name, text]) => /^[\w!#$%&'*+.^`|~-]+$/.test(name) && /^[\t -~\x80-\xff]*$/.test(text))
     ? Object.fromEntries(headers)
-    : fail('a header of an app is a name and one line of Latin letters, such as Accept: text/html', 'headers');
+    : fail('an app header must be a name and one line of Latin-1 text, such as Accept: text/html', 'headers');
 }

@@ -21,7 +21,7 @@ export type ErrorCode = ProblemKind | `${ProblemKind}.${string}`;
 /** An error as plain data that can be stored in a reading, printed and serialised. */
 export type Problem = {
   readonly kind: ProblemKind;
-  /** Absent if the kind says it all, and in recordings of version 0.1.0. */
+  /** Absent if there is no more specific code than the kind, and in recordings of version 0.1.0. */
   readonly code?: ErrorCode;
   /** One line that describes the failure or how to fix it. Must not contain secrets. */
   readonly message: string;
@@ -54,6 +54,12 @@ export function toProblem(error: unknown, tookMs: number | null = null): Problem
 }
 
 export const errorCodeOf = (problem: Problem): ErrorCode => problem.code ?? problem.kind;
+
+/** An error in JSON output. Both fields are absent if there is no error. */
+export type ErrorFields = { readonly error?: string; readonly code?: ErrorCode };
+
+export const errorFieldsOf = (problem: Problem | null): ErrorFields =>
+  problem === null ? {} : { error: problem.message, code: errorCodeOf(problem) };
 
 function firstLine(error: unknown): string {
   const text = error instanceof Error ? error.message || error.name : String(error);

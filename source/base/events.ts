@@ -16,7 +16,7 @@ export type StackEvent = {
   readonly subject: string | null;
   readonly level: 'good' | 'info' | 'warning' | 'bad';
   /** A stable identifier such as `patroni.leader-changed`. Each is listed in manual/codes.md. */
-  readonly code?: `${string}.${string}`;
+  readonly code?: EventCode | undefined;
   readonly text: string;
   /** The fact that it states, used to merge duplicates from several sources; null if only one source reports it. */
   readonly fact: Fact | null;
@@ -26,9 +26,13 @@ export type StackEvent = {
   readonly mark?: 'cause' | 'detected' | 'elected';
   /** The new verdict of the whole stack, if this event changed it. */
   readonly whole?: Level;
+  /** On the event that ends an action: the text of the event that announced the action. */
+  readonly ends?: string;
   /** Set when writes resume: the data loss window, in ms of acknowledged writes before the outage; 0 if none was lost. */
   readonly lostMs?: number;
 };
+
+export type EventCode = `${string}.${string}`;
 
 /** A component with its own health status. */
 export type StackComponent = SystemName | 'containers' | 'engine';

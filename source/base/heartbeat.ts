@@ -14,12 +14,12 @@ export type HeartbeatState = {
 const downMs = 10_000;
 
 /** Returns how long writes have gone unacknowledged; null if they are acknowledged or the heartbeat is off. */
-const silentMs = (beat: HeartbeatState | undefined, at: number): number | null =>
+const unacknowledgedMs = (beat: HeartbeatState | undefined, at: number): number | null =>
   beat === undefined || beat.since === null ? null : Math.max(0, at - beat.since);
 
 /** Returns the `unwrittenMs` field of a report, which is omitted while writes are acknowledged. */
 export function unwrittenMsField(beat: HeartbeatState | undefined, at: number): { readonly unwrittenMs?: number } {
-  const ms = silentMs(beat, at);
+  const ms = unacknowledgedMs(beat, at);
   return ms === null ? {} : { unwrittenMs: ms };
 }
 
@@ -28,10 +28,13 @@ export function describeUnacknowledgedWrites(
   beat: HeartbeatState | undefined,
   at: number,
 ): { readonly level: 'degraded' | 'down'; readonly text: string } | null {
-  const ms = silentMs(beat, at);
+  const ms = unacknowledgedMs(beat, at);
   if (ms === null) return null;
   const why = beat?.why == null ? '' : `: ${sanitizeLine(beat.why)}`;
   // Only one write has been sent so far, so there is no duration to report.
-  if (ms < 1_000) return { level: 'degraded', text: `does not acknowledge a write${why}` };
-  return { level: ms < downMs ? 'degraded' : 'down', text: `has acknowledged no write for ${elapsed(ms)}${why}` };
+  if (ms < 1_000) return { level: 'degraded', text: `did not acknowledge a test write${why}` };
+  return {
+    level: ms < downMs ? 'degraded' : 'down',
+    text: `has not acknowledged a test write for ${elapsed(ms)}${why}`,
+  };
 }

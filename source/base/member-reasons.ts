@@ -1,10 +1,11 @@
 import type { Level, Reason, ReasonCode } from '../stack/report.ts';
 import type { ProbedMember } from '../stack/snapshot.ts';
 import { list } from './format.ts';
-import { describeMemberProblem, isStartingOrPending, type MemberWithPresence } from './presence.ts';
+import { isStartingOrPending, type MemberWithPresence, memberProblemOf } from './presence.ts';
 import type { SystemName } from './topology.ts';
 
-/** Creates a verdict reason, optionally about a specific member. */
+type AnyMember = MemberWithPresence<ProbedMember<unknown>>;
+
 export function createReason(
   id: ReasonCode | Reason['system'],
   level: Level,
@@ -28,54 +29,44 @@ export type MemberReasonOptions<M> = {
   readonly canLose: number | null;
   /** Collective name for members that do not form a cluster, such as `the Sentinels`. */
   readonly several?: string;
-  /** Returns a custom level and message ending for a member such as the leader; null to use the defaults. */
-  readonly special?: (member: M) => { readonly level: Level; readonly ending: string } | null;
+  /** Returns a custom level, message ending and code for a member such as the leader; null to use the defaults. */
+  readonly special?: (member: M) => (Pick<Reason, 'level'> & { ending: string; code?: ReasonCode }) | null;
 };
 
 /** Returns one verdict reason for each member that does not respond normally. */
-export function memberReasons<M extends MemberWithPresence<ProbedMember<unknown>>>(
+export function memberReasons<M extends AnyMember>(
   members: readonly M[],
   options: MemberReasonOptions<M>,
 ): readonly Reason[] {
   let isToleranceShown = options.canLose === null;
-  const coming = members.filter(isStartingOrPending);
-  const answering = members.flatMap((member) => {
-    if (coming.includes(member)) return [];
-    const what = describeMemberProblem(member);
-    if (what === null) return [];
-    const subject = nameWithRole(member.name, options.role(member));
+  const failing = members.flatMap((member) => {
+    const problem = isStartingOrPending(member) ? null : memberProblemOf(member);
+    if (problem === null) return [];
+    const code: ReasonCode = `${options.system}.member-${problem[0]}`;
+    const text = `${nameWithRole(member.name, options.role(member))} ${problem[1]}`;
     const special = options.special?.(member) ?? null;
-    if (special !== null)
-      return [createReason(options.system, special.level, member.name, `${subject} ${what}${special.ending}`)];
+    if (special !== null) return createReason(special.code ?? code, special.level, member.name, text + special.ending);
     const isUnknown = options.unknown && member.presence !== 'gone';
     const showsTolerance = !isToleranceShown && !isUnknown && member.presence !== 'current';
     isToleranceShown ||= showsTolerance;
-    const ending = showsTolerance ? toleranceSuffix(options) : '';
-    return [
-      createReason(options.system, isUnknown ? 'unknown' : 'degraded', member.name, `${subject} ${what}${ending}`),
-    ];
+    const ending = showsTolerance ? toleranceSuffix(options.canLose, options.several) : '';
+    return createReason(code, isUnknown ? 'unknown' : 'degraded', member.name, text + ending);
   });
-  return [...answering, ...startupReasons(options.system, coming, options.unknown)];
+  return [...failing, ...startupReasons(options.system, members, options.unknown)];
 }
 
 /** Groups members that are starting or not yet polled into one reason each, instead of one per member. */
-function startupReasons(
-  system: SystemName,
-  coming: readonly MemberWithPresence<ProbedMember<unknown>>[],
-  unknown: boolean,
-): readonly Reason[] {
+function startupReasons(system: SystemName, members: readonly AnyMember[], unknown: boolean): readonly Reason[] {
   return (['starting', 'pending'] as const).flatMap((presence) => {
-    const names = coming.filter((member) => member.presence === presence).map((member) => member.name);
+    const names = members.filter((member) => member.presence === presence).map((member) => member.name);
     if (names.length === 0) return [];
-    const one = names.length === 1;
-    const does =
-      presence === 'starting' ? `${one ? 'is' : 'are'} starting` : `${one ? 'has' : 'have'} not been asked yet`;
-    const level = presence === 'pending' || unknown ? 'unknown' : 'degraded';
-    return [createReason(system, level, one ? (names[0] ?? null) : null, `${list(names)} ${does}`)];
+    const [member, is, has] = names.length === 1 ? [names[0] ?? null, 'is', 'has'] : [null, 'are', 'have'];
+    const level = unknown ? 'unknown' : 'degraded';
+    return presence === 'starting'
+      ? createReason(`${system}.member-starting`, level, member, `${list(names)} ${is} starting`)
+      : createReason(`${system}.member-not-polled`, 'unknown', member, `${list(names)} ${has} not been polled yet`);
   });
 }
 
-function toleranceSuffix({ several, canLose }: Pick<MemberReasonOptions<unknown>, 'several' | 'canLose'>): string {
-  const [subjectText, does] = several === undefined ? ['the cluster', 'tolerates'] : [several, 'tolerate'];
-  return canLose ? `; ${subjectText} still ${does} ${canLose} more` : `; ${subjectText} ${does} no further loss`;
-}
+const toleranceSuffix = (canLose: number | null, group = 'the cluster'): string =>
+  canLose ? `; ${group} can lose ${canLose} more` : `; ${group} cannot lose another member`;

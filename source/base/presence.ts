@@ -1,5 +1,6 @@
 import type { RowReading } from '../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../stack/snapshot.ts';
+import { type ErrorFields, errorCodeOf } from './errors.ts';
 import { duration, sanitizeLine } from './format.ts';
 import { ageMs, type Reading } from './reading.ts';
 import type { Container } from './topology.ts';
@@ -55,45 +56,45 @@ export const isKnownDown = (member: { readonly presence: Presence }): boolean =>
 export const isStartingOrPending = (member: { readonly presence: Presence }): boolean =>
   member.presence === 'starting' || member.presence === 'pending';
 
-/** Describes a member's problem, as text to follow its name; null if it is healthy. */
-export function describeMemberProblem(member: MemberWithPresence<ProbedMember<unknown>>): string | null {
+/** The last part of a reason code (`down` in `etcd.member-down`), and the text that follows the member's name. */
+type MemberProblem = readonly [code: string, text: string];
+
+/** Returns the problem of a member that has been polled; null if the member is healthy. */
+export function memberProblemOf(member: MemberWithPresence<ProbedMember<unknown>>): MemberProblem | null {
+  const isClosed = member.reading.problem?.kind === 'closed';
   switch (member.presence) {
     case 'current':
-      return member.behind?.health === 'unhealthy' ? 'answers, but its health check fails' : null;
-    case 'pending':
-      return 'has not been asked yet';
-    case 'starting':
-      return 'is starting';
+      return member.behind?.health === 'unhealthy' ? ['unhealthy', 'answers, but its health check fails'] : null;
     case 'gone':
-      return describeContainerProblem(member.behind);
-    case 'late':
-      return `has not answered for ${duration(member.silentMs)}`;
+      return ['down', describeContainerProblem(member.behind)];
     case 'refusing':
-      return member.reading.problem?.kind === 'closed' ? 'closes connections without an answer' : 'refuses connections';
-    case 'silent':
+      return ['refusing', isClosed ? 'closes connections without answering' : 'refuses connections'];
+    default:
       return describeUnresponsive(member.reading, member.silentMs);
   }
 }
 
 /** Text to follow the name of a member that requires a password when none was discovered. */
-export const passwordNotFoundText = 'asks for a password, and none was found';
+export const passwordNotFoundText = 'requires a password, but none was found';
 
-function describeUnresponsive(reading: Reading<unknown>, silentMs: number | null): string {
-  const message = sanitizeLine(reading.problem?.message ?? '');
-  switch (reading.problem?.kind) {
+function describeUnresponsive({ problem }: Reading<unknown>, silentMs: number | null): MemberProblem {
+  const message = sanitizeLine(problem?.message ?? '');
+  // Old recordings have no code.
+  const lacksPassword = problem?.code === 'unauthorized.no-password' || message.endsWith('and none was found');
+  switch (problem?.kind) {
     case 'unauthorized':
-      return message.endsWith(passwordNotFoundText) ? passwordNotFoundText : `rejects our credentials: ${message}`;
+      return ['unauthorized', lacksPassword ? passwordNotFoundText : `rejected the credentials: ${message}`];
     case 'garbage':
-      return `answers what cannot be read: ${message}`;
+      return ['error', `sent an invalid response: ${message}`];
     case 'unreachable':
-      return `cannot be reached from here: ${message}`;
+      return ['unreachable', `is unreachable from this machine: ${message}`];
     case 'rejected':
-      return `rejects the question: ${message}`;
+      return ['error', `rejected the status query: ${message}`];
     case 'timeout':
     case undefined:
-      return silentMs === null ? 'has never answered' : `has not answered for ${duration(silentMs)}`;
+      return ['unresponsive', silentMs === null ? 'has never answered' : `has not answered for ${duration(silentMs)}`];
     default:
-      return `cannot be asked: ${message}`;
+      return ['error', `cannot be polled: ${message}`];
   }
 }
 
@@ -114,33 +115,38 @@ export function describeContainerProblem(behind: Container | null): string {
     case 'removing':
       return 'is being removed';
     case 'running':
-      return 'cannot be asked';
+      return 'cannot be polled';
     default:
-      return 'is missing: its container is gone';
+      return 'is missing: its container does not exist';
   }
 }
 
 /** Returns the fields that all rows of a system's member table have in common. */
 export function rowReading(member: MemberWithPresence<ProbedMember<unknown>>, now: number): RowReading {
-  const error = rowError(member.reading, member.behind, now);
   return {
     name: member.name,
     reading: member.reading.status,
     ageMs: member.silentMs,
-    ...(error === null ? {} : { error }),
+    ...rowErrorFields(member.reading, member.behind, now),
     container: member.container,
     via: member.via,
   };
 }
 
-/** Explains why a reading is not ok, preferring the container's state as the cause; null if it is ok. */
-export function rowError(reading: Reading<unknown>, behind: Container | null, now: number): string | null {
-  if (reading.status === 'ok') return null;
+export const rowError = (reading: Reading<unknown>, behind: Container | null, now: number): string | null =>
+  rowErrorFields(reading, behind, now).error ?? null;
+
+/** Explains why a reading is not ok, preferring the container's state as the cause; empty if it is ok. */
+export function rowErrorFields(reading: Reading<unknown>, behind: Container | null, now: number): ErrorFields {
+  const { status, problem, at } = reading;
+  if (status === 'ok') return {};
   if (behind !== null && behind.state !== 'running') {
-    const code = behind.state === 'exited' && behind.exitCode !== null ? ` (${behind.exitCode})` : '';
+    const exit = behind.state === 'exited' && behind.exitCode !== null ? ` (${behind.exitCode})` : '';
     const ago = behind.finishedAt == null ? '' : ` ${duration(now - behind.finishedAt)} ago`;
-    return `container ${behind.state === 'missing' ? 'is missing' : `${behind.state}${code}${ago}`}`;
+    const state = behind.state === 'missing' ? 'is missing' : `${behind.state}${exit}${ago}`;
+    return { error: `container ${state}`, code: `not-running.${behind.state}` };
   }
-  if (reading.problem !== null) return sanitizeLine(reading.problem.message);
-  return reading.at === null ? 'not asked yet' : 'the answer is late';
+  if (problem !== null) return { error: sanitizeLine(problem.message), code: errorCodeOf(problem) };
+  if (at === null) return { error: 'not polled yet', code: 'precondition.not-polled' };
+  return { error: 'the response is overdue', code: 'timeout.late' };
 }

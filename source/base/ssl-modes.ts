@@ -14,5 +14,6 @@ export const requiresTls = (mode: SslMode | undefined): boolean => mode === 'req
 export function sslModeOf(text: string, source: string): SslMode {
   const mode = sslModes.find((one) => one === text);
   if (mode !== undefined) return mode;
-  throw new StackError('usage', `invalid ${source} ${JSON.stringify(text)}: use one of ${sslModes.join(', ')}`);
+  const message = `invalid ${source} ${JSON.stringify(text)}: use one of ${sslModes.join(', ')}`;
+  throw new StackError('usage.invalid-sslmode', message);
 }

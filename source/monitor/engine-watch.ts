@@ -95,7 +95,7 @@ export function watchEngine({ connect, now, changed, heard = () => {} }: EngineW
         // A network event has only the container's ID, so take the name from the known containers.
         touched({ ...event, at, name: event.name || known.get(event.containerId)?.container.name || '' });
       }
-      throw new Error('the event stream of the engine ended');
+      throw new Error('the container engine closed its event stream');
     })();
     try {
       await Promise.race([opened.promise, stream]);

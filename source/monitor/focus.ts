@@ -13,9 +13,9 @@ export function focusOnCluster(cluster: string | null | undefined, taken: Snapsh
   if (only !== null) return only;
   const { clusters = [] } = assess(taken);
   const names = [...new Set(clusters.map(({ name }) => name))];
-  const others = names.length === 0 ? 'there are not several' : `there are ${list(names)}`;
-  const message = `no cluster is called ${cluster}: ${others}`;
-  const problem = { kind: 'usage', message, cause: null, tookMs: null } as const;
+  const others = names.length === 0 ? 'this stack has no named clusters' : `the clusters are ${list(names)}`;
+  const message = `unknown cluster "${cluster}": ${others}`;
+  const problem = { kind: 'usage', code: 'usage.unknown-cluster', message, cause: null, tookMs: null } as const;
   return { ...taken, engine: { ...taken.engine, problem }, containers: [], ...bySystem<MembersBySystem>(() => null) };
 }
 

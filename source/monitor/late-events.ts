@@ -42,6 +42,6 @@ export function dedupeLateEvents(
     const after = late.slice(late.indexOf(event) + 1).map((other) => matches.get(other) ?? null);
     const next = after.find((match) => match?.fact != null && topics.has(match.fact.topic)) ?? null;
     if (next === null) return [{ past: false, event }];
-    return [{ past: true, event: { ...event, at: next.at, text: `${event.text} · learnt late` } }];
+    return [{ past: true, event: { ...event, at: next.at, text: `${event.text} · reported late` } }];
   });
 }

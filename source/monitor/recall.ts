@@ -1,7 +1,7 @@
 import type { EventInput, StackEvent } from '../base/events.ts';
 
 /** Duplicate windows. Polling can lag and Patroni writes its history only after a promotion; engine times are exact. */
-const [factWithinMs, textWithinMs] = [30_000, 1_000];
+const [factWithinMs, codeWithinMs] = [30_000, 1_000];
 
 /**
  * Prepares historical events from before monitoring began: oldest first, with negative IDs, without those already in
@@ -27,5 +27,5 @@ function isDuplicate(historical: EventInput, observed: StackEvent): boolean {
     historical.fact.value === observed.fact.value
   )
     return apartMs <= factWithinMs;
-  return historical.subject === observed.subject && historical.text === observed.text && apartMs <= textWithinMs;
+  return historical.subject === observed.subject && historical.code === observed.code && apartMs <= codeWithinMs;
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toProblem } from '../base/errors.ts';
-import type { EventInput } from '../base/events.ts';
+import type { EventCode, EventInput } from '../base/events.ts';
 import { displayName } from '../base/replicas.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { withReplicaNames } from '../engine/replicas.ts';
@@ -73,17 +73,15 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   let sampling = Promise.resolve();
   const again = createDeferredCall(() => enqueue(sample));
 
-  const emitInfo = (text: string, one?: StrandedClient): void =>
-    emit({
-      at: Date.now(),
-      source: 'paws-top',
-      ...(one && { system: one.system as Name }),
-      subject: one?.client ?? null,
-      level: 'info',
-      text,
-    });
+  function emitInfo(code: EventCode, text: string, one?: StrandedClient): void {
+    const about = one === undefined ? { subject: null } : { system: one.system as Name, subject: one.client };
+    emit({ at: Date.now(), source: 'paws-top', ...about, level: 'info', code, text });
+  }
   const failed = (error: unknown): void =>
-    emitInfo(`whom clients are connected to is not known: ${toProblem(error).message}`);
+    emitInfo(
+      'client.check-failed',
+      `cannot check which members the clients are connected to: ${toProblem(error).message}`,
+    );
   const findStranded = (one: StrandedClient, among = strandedNow) =>
     among.find((other) => strandedKey(other) === strandedKey(one));
 
@@ -93,11 +91,12 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     for (const one of now) {
       const was = findStranded(one, before);
       if (was === undefined) lastSeen.set(strandedKey(one), performance.now());
-      if (was === undefined || was.writes !== one.writes) emitInfo(describeStrandedClients([one])[0] ?? '', one);
+      if (was === undefined || was.writes !== one.writes)
+        emitInfo('client.stranded', describeStrandedClients([one])[0] ?? '', one);
     }
     for (const one of before.filter((was) => !findStranded(was))) {
       lastSeen.delete(strandedKey(one));
-      emitInfo(`${one.client} no longer holds on to ${one.member}`, one);
+      emitInfo('client.recovered', `${one.client} is no longer stuck on the former leader ${one.member}`, one);
     }
   }
 

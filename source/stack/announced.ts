@@ -6,24 +6,13 @@ const maxActionMs = 600_000;
 const reportingDelayMs = 1_000;
 
 /** Whether the event is paws-top's announcement that an action is about to run. */
-const isAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
+export const isAnnouncement = ({ source, mark, by }: StackEvent): boolean =>
   source === 'paws-top' && mark === 'cause' && by?.startsWith('action') === true;
 
-/**
- * Whether an announced action had finished by `at` and can cause no more events. `log` is newest last. The closing
- * message starts with the announcement: `restart redis2: …`, `restart redis2 failed: …`, `change of profile to full is
- * over`.
- */
+/** Whether an announced action had finished by `at` and can cause no more events. `log` is newest last. */
 export const isAnnouncedActionOver = (event: StackEvent, log: readonly StackEvent[], at: number): boolean =>
   isAnnouncement(event) &&
-  log.some(
-    ({ id, source, mark, text, at: endedAt }) =>
-      id > event.id &&
-      source === 'paws-top' &&
-      mark !== 'cause' &&
-      endedAt + reportingDelayMs < at &&
-      text.startsWith(event.text),
-  );
+  log.some((later) => later.id > event.id && later.ends === event.text && later.at + reportingDelayMs < at);
 
 /** Returns the announced paws-top action that is still running on a member, or null. `log` is newest last. */
 export function announcedBy(log: readonly StackEvent[], subject: string | null, at: number): string | null {

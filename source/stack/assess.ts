@@ -1,4 +1,6 @@
+import { errorFieldsOf } from '../base/errors.ts';
 import { sanitizeLine } from '../base/format.ts';
+import { createReason } from '../base/member-reasons.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { bySystem, systemNames } from '../systems/by-system.ts';
 import type { Cluster } from '../systems/kit/clusters.ts';
@@ -7,7 +9,7 @@ import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import { assessContainers } from './container-rules.ts';
 import { hostReasons, withHosts } from './hosts.ts';
 import type { ClusterReport, Reason, Report } from './report.ts';
-import type { Snapshot } from './snapshot.ts';
+import type { Snapshot, UnhealedFault } from './snapshot.ts';
 import { strandedReasons } from './stranded.ts';
 import { isSnapshotStale, verdictOf } from './verdict.ts';
 
@@ -24,6 +26,12 @@ export function report(snapshot: Snapshot): Report {
   const { engine } = snapshot;
   const isStale = isSnapshotStale(snapshot);
   const several = [...judged].filter(([, clusters]) => clusters.length > 1);
+  const clusterReports = several.flatMap(([system, clusters]) =>
+    clusters.flatMap(({ name, part }) => {
+      const own = withUnknownIfStale(part, isStale);
+      return own === null ? [] : [{ system, name, ...own } as ClusterReport];
+    }),
+  );
   const whole: Report = {
     schema: 1,
     at: new Date(snapshot.at).toISOString(),
@@ -36,35 +44,24 @@ export function report(snapshot: Snapshot): Report {
       ...strandedReasons(snapshot),
       ...unhealedReasons(snapshot),
     ]),
-    engine: {
-      state: engine.state,
-      version: engine.version,
-      ...(engine.problem === null ? {} : { error: engine.problem.message }),
-    },
+    engine: { state: engine.state, version: engine.version, ...errorFieldsOf(engine.problem) },
     containers: containers.rows,
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
-    ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed }),
-    ...(several.length === 0
-      ? {}
-      : {
-          clusters: several.flatMap(([system, clusters]) =>
-            clusters.flatMap(({ name, part }) => {
-              const own = withUnknownIfStale(part, isStale);
-              return own === null ? [] : [{ system, name, ...own } as ClusterReport];
-            }),
-          ),
-        }),
+    ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
+    ...(several.length === 0 ? {} : { clusters: clusterReports }),
     ...bySystem<ReportsBySystem>((name) => withUnknownIfStale(judged.get(name)?.[0]?.part, isStale)),
   };
   return withHosts(whole, snapshot);
 }
 
 const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>
-  unhealed.map(({ what, error }) => ({
-    system: 'containers',
-    level: 'degraded',
-    text: `not undone: ${sanitizeLine(what)}${error === undefined ? '' : ` (${sanitizeLine(error)})`}; run paws-top heal`,
-  }));
+  unhealed.map(({ what, error }) => {
+    const text = `not undone: ${what}${error === undefined ? '' : ` (${error})`}; run paws-top heal`;
+    return createReason('containers.unhealed', 'degraded', null, sanitizeLine(text));
+  });
+
+const withErrorCode = (fault: UnhealedFault): UnhealedFault =>
+  fault.error === undefined ? fault : { ...fault, code: fault.code ?? 'precondition.undo-failed' };
 
 type JudgedCluster = { readonly name: string; readonly part: SystemAssessment | null };
 

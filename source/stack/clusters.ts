@@ -36,9 +36,8 @@ export function ambiguousClusterMessage(
     of.includes(name) ? [name, ...((systems[name] as System).standsOn ?? [])] : [],
   );
   const names = [...new Set(clusters.filter(({ system }) => concerned.includes(system)).map(({ name }) => name))];
-  return names.length === 0
-    ? null
-    : `there are ${list(names)} here: start paws-top with --cluster NAME for one of them`;
+  if (names.length === 0) return null;
+  return `the stack has several clusters (${list(names)}): select one with --cluster NAME`;
 }
 
 /** Describes the stack's size in containers, or in members if they are known only by address and have no containers. */

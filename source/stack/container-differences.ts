@@ -1,11 +1,12 @@
-import type { Fact } from '../base/events.ts';
+import type { EventCode, Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { Container } from '../base/topology.ts';
+import type { EngineEvent } from '../engine/types.ts';
 import { containerLabelOf } from './container-rules.ts';
 import type { Difference } from './differences.ts';
 import type { ContainerRow } from './report.ts';
 
-/** The container fields that are compared. */
+type EventLevel = Difference['level'];
 type ComparedContainer = Pick<
   ContainerRow,
   'id' | 'name' | 'service' | 'replica' | 'role' | 'state' | 'health' | 'exitCode' | 'restarts' | 'startedAt'
@@ -25,7 +26,7 @@ export function containerDifferences(
       const old = before.get(keyOf(row));
       if (old === undefined) {
         const text = row.state === 'running' ? 'appeared' : `appeared (${row.state})`;
-        return [{ ...containerEvent(row, 'info', text), implies: factsOf(row) }];
+        return [{ ...containerEvent(row, 'info', ['appeared', text]), implies: factsOf(row) }];
       }
       return [...stateDifference(old, row), ...healthDifference(old, row)];
     }),
@@ -34,38 +35,29 @@ export function containerDifferences(
 }
 
 /**
- * Converts an engine event to the same form as a difference; only engine events reveal an exit and an immediate
- * restart. Returns null if it is irrelevant or incomplete. Actions and attributes: docs.docker.com, Engine API, system
- * events.
+ * Converts an engine event (docs.docker.com, Engine API, system events) to a difference; only engine events reveal an
+ * exit with an immediate restart. Returns null if the event is irrelevant or incomplete.
  */
 export function engineEventToDifference(
   container: ComparedContainer,
-  {
-    containerId,
-    action,
-    attributes,
-  }: { containerId: string; action: string; attributes: Readonly<Record<string, string>> },
+  { containerId, action, attributes }: Pick<EngineEvent, 'containerId' | 'action' | 'attributes'>,
 ): Difference | null {
   const was = (state: ComparedContainer['state']): ComparedContainer => ({ ...container, state, health: 'starting' });
-  const is = (state: ComparedContainer['state'], more: Partial<ComparedContainer> = {}): ComparedContainer => ({
-    ...container,
-    id: containerId,
-    state,
-    ...more,
-  });
-  const moved = (is: 'on' | 'off'): readonly Difference[] => {
+  const is = (state: ComparedContainer['state'], more = {}) => ({ ...container, id: containerId, state, ...more });
+  const networkChange = (value: 'on' | 'off'): readonly Difference[] => {
     // The engine also disconnects or connects the network when a container stops or starts.
     if (!isRunning(container)) return [];
     const { name } = attributes;
     // Docker reports a forced disconnect twice.
-    const fact = { topic: `network.${keyOf(container)}`, value: `${is} ${name ?? ''}` };
-    if (!isOwnNetwork(container, name))
-      return [containerEvent(container, 'info', `${is} network ${sanitizeLine(name ?? '')}`, fact)];
-    const own =
-      is === 'on'
-        ? stateChangeEvent(container, 'good', 'is on its network again')
-        : stateChangeEvent(container, 'bad', 'taken off its network');
-    return [{ ...own, fact }];
+    const fact = { topic: `network.${keyOf(container)}`, value: `${value} ${name ?? ''}` };
+    if (!isOwnNetwork(container, name)) {
+      const [verb, preposition] = value === 'on' ? ['attached', 'to'] : ['detached', 'from'];
+      const text = `${verb} ${preposition} network ${sanitizeLine(name ?? '')}`;
+      return [containerEvent(container, 'info', [`network-${verb}`, text], fact)];
+    }
+    return value === 'on'
+      ? [stateChangeEvent(container, 'good', ['network-connected', 'reconnected to its network'], fact)]
+      : [stateChangeEvent(container, 'bad', ['network-disconnected', 'disconnected from its network'], fact)];
   };
   const changes = (): readonly Difference[] => {
     const exitCode = Number.parseInt(attributes.exitCode ?? '', 10);
@@ -75,16 +67,15 @@ export function engineEventToDifference(
     if (action === 'start') return stateDifference(was('exited'), is('running'));
     if (action === 'pause') return stateDifference(was('running'), is('paused'));
     if (action === 'unpause') return stateDifference(was('paused'), is('running'));
-    if (action === 'network-disconnect') return moved('off');
-    if (action === 'network-connect') return moved('on');
-    if (action === 'oom') return [stateChangeEvent(container, 'bad', 'ran out of memory')];
+    if (action === 'network-disconnect') return networkChange('off');
+    if (action === 'network-connect') return networkChange('on');
+    if (action === 'oom') return [stateChangeEvent(container, 'bad', ['out-of-memory', 'ran out of memory'])];
     const health = /^health_status: (healthy|unhealthy)$/.exec(action)?.[1] as ComparedContainer['health'] | undefined;
     return health === undefined ? [] : healthDifference(was('running'), is('running', { health }));
   };
   return changes()[0] ?? null;
 }
 
-/** The names of the engines' default networks. */
 const defaultNetworkName = /^(bridge|default|podman)$/;
 
 /** Whether the container was created with this network. The engine reports the first; Compose prefixes all with the project. */
@@ -101,12 +92,11 @@ const isRunning = ({ state }: ComparedContainer): boolean => state === 'running'
 /** A recreated container keeps its name, so the ID is used only for containers without a name. */
 const keyOf = (row: ComparedContainer): string => row.name || row.id;
 
-function containerEvent(
-  row: ComparedContainer,
-  level: Difference['level'],
-  text: string,
-  ...facts: readonly Fact[]
-): Difference {
+/** The last part of an event's code and the text after the container's name; one string if they are the same. */
+type Change = string | readonly [code: string, text: string];
+
+function containerEvent(row: ComparedContainer, level: EventLevel, change: Change, ...facts: Fact[]): Difference {
+  const [code, text] = typeof change === 'string' ? [change, change] : change;
   const subject = containerLabelOf(row);
   const [fact, ...implies] = facts;
   return {
@@ -114,6 +104,7 @@ function containerEvent(
     system: row.role === null || row.role === 'backend' ? 'containers' : row.role,
     subject,
     level,
+    code: `container.${code}`,
     text: `${subject} ${text}`,
     ...(fact === undefined ? {} : { fact }),
     ...(implies.length === 0 ? {} : { implies }),
@@ -121,13 +112,8 @@ function containerEvent(
 }
 
 /** Builds a state change event. Unless it is a recovery, it is marked as a possible cause of an incident. */
-function stateChangeEvent(
-  row: ComparedContainer,
-  level: Difference['level'],
-  text: string,
-  ...facts: readonly Fact[]
-): Difference {
-  const event = containerEvent(row, level, text, ...facts);
+function stateChangeEvent(row: ComparedContainer, level: EventLevel, change: Change, ...facts: Fact[]): Difference {
+  const event = containerEvent(row, level, change, ...facts);
   return level === 'good' ? event : { ...event, mark: 'cause' };
 }
 
@@ -149,43 +135,37 @@ function factsOf(row: ComparedContainer): readonly [Fact, ...Fact[]] {
 }
 
 function stateDifference(old: ComparedContainer, row: ComparedContainer): Difference[] {
-  const facts = factsOf(row);
+  const event = (level: EventLevel, change: Change) => stateChangeEvent(row, level, change, ...factsOf(row));
   if (old.state === row.state) {
     if (row.state !== 'running') return [];
-    if (old.id !== row.id) return [{ ...stateChangeEvent(row, 'info', 'recreated', ...facts), again: true }];
+    if (old.id !== row.id) return [{ ...event('info', 'recreated'), again: true }];
     const isRestart = row.restarts > old.restarts || hasRestarted(old, row);
-    return isRestart ? [{ ...stateChangeEvent(row, 'warning', 'restarted', ...facts), again: true }] : [];
+    return isRestart ? [{ ...event('warning', 'restarted'), again: true }] : [];
   }
   switch (row.state) {
     case 'running':
-      if (old.state === 'paused') return [stateChangeEvent(row, 'good', 'resumed', ...facts)];
-      return [stateChangeEvent(row, 'good', old.id !== '' && old.id !== row.id ? 'recreated' : 'started', ...facts)];
+      if (old.state === 'paused') return [event('good', 'resumed')];
+      return [event('good', old.id !== '' && old.id !== row.id ? 'recreated' : 'started')];
     case 'paused':
-      return [stateChangeEvent(row, 'warning', 'paused', ...facts)];
+      return [event('warning', 'paused')];
     case 'exited':
-      return [stateChangeEvent(row, row.exitCode === 0 ? 'info' : 'bad', describeExitCode(row.exitCode), ...facts)];
+      return [event(row.exitCode === 0 ? 'info' : 'bad', [exitKindOf(row.exitCode), describeExitCode(row.exitCode)])];
     case 'restarting':
-      return [
-        stateChangeEvent(
-          row,
-          'warning',
-          `restarting${row.exitCode === null ? '' : ` (exit ${row.exitCode})`}`,
-          ...facts,
-        ),
-      ];
+      return [event('warning', ['restarting', `restarting${exitSuffix(row.exitCode)}`])];
     case 'missing':
-      return [stateChangeEvent(row, 'bad', 'removed, and missing', ...facts)];
+      return [event('bad', ['missing', 'was removed and is now missing'])];
     default:
-      return [stateChangeEvent(row, 'info', row.state, ...facts)];
+      return [event('info', [row.state, `is in state "${row.state}"`])];
   }
 }
 
 /** 137 and 143 are 128 plus the number of SIGKILL and SIGTERM. */
-export function describeExitCode(exitCode: number | null): string {
-  if (exitCode === null || exitCode === 0 || exitCode === 143)
-    return `stopped${exitCode === null ? '' : ` (exit ${exitCode})`}`;
-  return `${exitCode === 137 ? 'killed' : 'failed'} (exit ${exitCode})`;
-}
+const exitKindOf = (exitCode: number | null): string =>
+  exitCode === null || exitCode === 0 || exitCode === 143 ? 'stopped' : exitCode === 137 ? 'killed' : 'failed';
+const exitSuffix = (exitCode: number | null): string => (exitCode === null ? '' : ` (exit ${exitCode})`);
+
+export const describeExitCode = (exitCode: number | null): string => exitKindOf(exitCode) + exitSuffix(exitCode);
+export const exitEventCode = (exitCode: number | null): EventCode => `container.${exitKindOf(exitCode)}`;
 
 function healthDifference(old: ComparedContainer, row: ComparedContainer): Difference[] {
   if (old.health === row.health || row.state !== 'running') return [];

@@ -1,9 +1,9 @@
 import { list, sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
-import { describeContainerProblem, rowError } from '../base/presence.ts';
+import { describeContainerProblem, rowErrorFields } from '../base/presence.ts';
 import { displayName } from '../base/replicas.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { ContainerRow, Reason } from './report.ts';
+import type { ContainerRow, Reason, ReasonCode } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
 type SnapshotContainer = Snapshot['containers'][number];
@@ -24,7 +24,12 @@ const noticesOf = (containers: readonly SnapshotContainer[]): readonly Reason[] 
     const notice = group[0]?.notice;
     if (notice === undefined) return [];
     const affected = notice.level === 'degraded' ? ` (${list(group.map(containerLabelOf))})` : '';
-    return createReason('containers', notice.level, null, `${sanitizeLine(notice.text)}${affected}`);
+    return createReason(
+      'containers.orchestrator-problem',
+      notice.level,
+      null,
+      `${sanitizeLine(notice.text)}${affected}`,
+    );
   });
 
 /** Returns a container's display name: its replica name, service, container name or short ID. */
@@ -32,29 +37,23 @@ export const containerLabelOf = (container: Pick<SnapshotContainer, 'service' | 
   sanitizeLine(displayName(container)) ||
   sanitizeLine(container.name) ||
   container.id.slice(0, 12) ||
-  'a container without a name';
+  'an unnamed container';
 
 /** Returns the reasons for unhealthy containers. More than three with the same problem share one reason. */
 function reasonsOf(containers: readonly SnapshotContainer[]): readonly Reason[] {
-  const byProblem = Map.groupBy(
-    containers.flatMap((container) => {
-      const what = describeProblem(container);
-      return what === null ? [] : [{ label: containerLabelOf(container), what }];
-    }),
-    ({ what }) => what,
-  );
-  return [...byProblem].flatMap(([what, group]) => {
-    const labels = group.map(({ label }) => label);
-    if (labels.length <= 3)
-      return labels.map((label) => createReason('containers', 'degraded', label, `${label} ${what}`));
-    return [createReason('containers', 'degraded', null, `${labels.length} containers, ${list(labels)}: each ${what}`)];
+  return [...Map.groupBy(containers, describeProblem)].flatMap(([problem, group]) => {
+    if (problem === null || group[0] === undefined) return [];
+    const code: ReasonCode = `containers.${group[0].state === 'running' ? group[0].health : 'not-running'}`;
+    const labels = group.map(containerLabelOf);
+    if (labels.length <= 3) return labels.map((label) => createReason(code, 'degraded', label, `${label} ${problem}`));
+    return createReason(code, 'degraded', null, `each of ${labels.length} containers (${list(labels)}) ${problem}`);
   });
 }
 
 /** Describes a container's problem, or returns null. Exit code 0 is fine for a one-shot container but not for the application. */
 function describeProblem(container: SnapshotContainer): string | null {
   if (container.state === 'running') {
-    if (container.health === 'unhealthy') return 'runs, but its health check fails';
+    if (container.health === 'unhealthy') return 'is running, but its health check fails';
     return container.health === 'starting' ? 'is starting' : null;
   }
   if (container.state === 'exited' && container.exitCode === 0 && container.role === null) return null;
@@ -65,7 +64,6 @@ function row(container: SnapshotContainer, now: number): ContainerRow {
   const isRunning = container.state === 'running' || container.state === 'paused';
   const status = isRunning ? container.usage.status : 'absent';
   const usage = status === 'ok' || status === 'stale' ? container.usage.value : null;
-  const error = rowError({ ...container.usage, status }, container, now);
   return {
     name: container.name,
     service: container.service,
@@ -87,6 +85,6 @@ function row(container: SnapshotContainer, now: number): ContainerRow {
     uptimeMs: container.startedAt === null || !isRunning ? null : Math.max(0, now - container.startedAt),
     reading: status,
     ageMs: container.usage.at === null ? null : Math.max(0, now - container.usage.at),
-    ...(error === null ? {} : { error }),
+    ...rowErrorFields({ ...container.usage, status }, container, now),
   };
 }

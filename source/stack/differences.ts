@@ -2,7 +2,7 @@ import type { EventInput } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { describeStackSize } from './clusters.ts';
 import { containerDifferences } from './container-differences.ts';
-import { hostDifferences } from './hosts.ts';
+import { connectionEvent, hostDifferences } from './hosts.ts';
 import type { Report } from './report.ts';
 import { type KnownSystems, systemDifferences, updateKnownSystems } from './system-differences.ts';
 import { eventLevelByVerdict, type KnownLevels, updateKnownLevels, verdictDifferences } from './verdict-differences.ts';
@@ -50,18 +50,11 @@ function differencesBetween({ report: previous, systems, levels }: DiffBaseline,
 function watchingEvent(report: Report): Difference {
   const { stack, verdict } = report;
   const text = `watching ${sanitizeLine(stack)}: ${verdict.level}, ${describeStackSize(report)}`;
-  return {
-    source: 'paws-top',
-    subject: null,
-    level: verdict.level === 'ok' ? 'info' : eventLevelByVerdict[verdict.level],
-    text,
-  };
+  const level = verdict.level === 'ok' ? 'info' : eventLevelByVerdict[verdict.level];
+  return { source: 'paws-top', subject: null, level, code: 'monitor.started', text };
 }
 
 function engineDifference(previous: Report, next: Report): Difference | null {
   if (previous.engine.state === next.engine.state) return null;
-  const back = next.engine.state === 'connected';
-  const errorSuffix = next.engine.error === undefined ? '' : `: ${sanitizeLine(next.engine.error)}`;
-  const text = back ? 'engine answers again' : `engine lost${errorSuffix}`;
-  return { source: 'docker', system: 'engine', subject: null, level: back ? 'good' : 'bad', text };
+  return connectionEvent('engine', 'the container engine', next.engine);
 }

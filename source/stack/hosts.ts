@@ -1,3 +1,4 @@
+import { errorFieldsOf } from '../base/errors.ts';
 import { duration, list, sanitizeLine } from '../base/format.ts';
 import { createReason } from '../base/member-reasons.ts';
 import { byName } from '../base/topology.ts';
@@ -19,7 +20,7 @@ export function withHosts(report: Report, { engine }: Snapshot): Report {
     const own = new Set(report.containers.flatMap((row) => (row.host === name ? row.name : [])));
     const state = problem === null ? engine.state : 'reconnecting';
     const mayLose = state === 'connected' && canLoseContainers(own, report);
-    return { name, state, ...(problem === null ? {} : { error: problem.message }), containers: own.size, mayLose };
+    return { name, state, ...errorFieldsOf(problem), containers: own.size, mayLose };
   });
   return { ...report, hosts: hosts.sort(byName) };
 }
@@ -34,31 +35,33 @@ const canLoseContainers = (containers: ReadonlySet<string>, report: Report): boo
     }),
   );
 
-/** Describes which hosts the stack can lose, e.g. `may lose host b`. Returns null if there is only one host. */
+/** Describes which hosts the stack can lose, e.g. `can lose host b`. Returns null if there is only one host. */
 export function describeHostTolerance({ hosts }: Report): string | null {
   if (hosts === undefined) return null;
   const spare = hosts.flatMap(({ name, mayLose }) => (mayLose ? sanitizeLine(name) : []));
-  if (spare.length === hosts.length) return 'may lose any one host';
-  return spare.length === 0 ? 'may lose no host' : `may lose host ${list(spare).replace(' and ', ' or ')}`;
+  if (spare.length === hosts.length) return 'can lose any one host';
+  return spare.length === 0 ? 'cannot lose any host' : `can lose host ${list(spare).replace(' and ', ' or ')}`;
 }
 
 /** Returns an 'unknown' reason for each unreachable host, because the state of its containers cannot be known. */
 export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
   (engine.hosts ?? []).flatMap(({ name, since, problem }) => {
     if (problem === null) return [];
-    const silent = duration(Math.max(0, at - since));
-    return createReason(
-      'engine',
-      'unknown',
-      null,
-      sanitizeLine(`host ${name} has not answered for ${silent}: ${problem.message}`),
-    );
+    const text = sanitizeLine(`host ${name} has not answered for ${duration(at - since)}: ${problem.message}`);
+    return createReason('engine.host-unreachable', 'unknown', null, text);
   });
 
 export const hostDifferences = (previous: Report, next: Report): readonly Difference[] =>
-  (previous.engine.state === next.engine.state ? (next.hosts ?? []) : []).flatMap(({ name, state, error = '' }) => {
-    if ((previous.hosts?.find((host) => host.name === name)?.state ?? state) === state) return [];
-    const back = state === 'connected';
-    const text = sanitizeLine(back ? `host ${name} answers again` : `host ${name} lost: ${error}`);
-    return { source: 'docker', system: 'engine', subject: null, level: back ? 'good' : 'bad', text };
+  (previous.engine.state === next.engine.state ? (next.hosts ?? []) : []).flatMap((host) => {
+    const before = previous.hosts?.find(({ name }) => name === host.name) ?? host;
+    return before.state === host.state ? [] : connectionEvent('host', `host ${host.name}`, host);
   });
+
+/** Builds the event for a lost or restored connection to the container engine, or to one of several hosts. */
+export function connectionEvent(kind: 'engine' | 'host', name: string, now: Report['engine'] | HostRow): Difference {
+  const common = { source: 'docker', system: 'engine', subject: null } as const;
+  if (now.state === 'connected')
+    return { ...common, level: 'good', code: `${kind}.reconnected`, text: sanitizeLine(`reconnected to ${name}`) };
+  const text = sanitizeLine(`lost connection to ${name}${now.error === undefined ? '' : `: ${now.error}`}`);
+  return { ...common, level: 'bad', code: `${kind}.disconnected`, text };
+}

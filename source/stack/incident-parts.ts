@@ -47,7 +47,8 @@ export function closeIncident(incident: Incident, at: number): Incident {
   return { ...ended, to, phases: { ...phases, electedMs, writableMs, redundantMs: to - incident.from } };
 }
 
-export const causeOf = ({ text, by }: StackEvent): NonNullable<Incident['cause']> => ({
+export const causeOf = ({ code, text, by }: StackEvent): NonNullable<Incident['cause']> => ({
+  code,
   text: by?.startsWith('action') ? `planned: ${stripTrailingParentheses(text)}` : stripTrailingParentheses(text),
   by,
 });

@@ -22,24 +22,21 @@ export function formatIncident(incident: Incident): string {
         ? []
         : [`${open.length > 1 ? open.join(' and ') : system} not ${recoveredLabel(system)} yet`]
       : [`${recoveredLabel(system)} after ${formatTimeSpan(to - incident.from)}`];
-  const lost =
-    lostMs === undefined
-      ? []
-      : [lostMs === 0 ? 'no acknowledged write lost' : `the writes of ${formatTimeSpan(lostMs)} lost`];
+  const lost = lostMs === undefined ? [] : [lostMs === 0 ? 'no data loss' : `${formatTimeSpan(lostMs)} of writes lost`];
   return [formatCause(incident), ...outage, ...lost, ...end].join(' → ');
 }
 
-/** Formats an incident for narrow spaces: `patroni1 killed · 20.6 s out · ok after 31.2 s`. */
+/** Formats an incident for narrow spaces: `patroni1 killed · 20.6 s downtime · ok after 31.2 s`. */
 export function formatIncidentBrief(incident: Incident): string {
   const { cause, sign, system, outageMs, outageSince, from, to, lostMs = 0 } = incident;
   const outage =
     outageMs === null || (outageMs === 0 && outageSince === null) ? [] : [formatOutage(outageMs, outageSince)];
   const end = to === null ? 'not ok yet' : `ok after ${formatTimeSpan(to - from)}`;
-  const lost = lostMs === 0 ? [] : [`writes of ${formatTimeSpan(lostMs)} lost`];
+  const lost = lostMs === 0 ? [] : [`${formatTimeSpan(lostMs)} of writes lost`];
   return [cause?.text ?? sign ?? `${system} not ok`, ...outage, ...lost, end].join(' · ');
 }
 const formatOutage = (outageMs: number, since: number | null): string =>
-  since === null ? `${formatTimeSpan(outageMs)} out` : `out since ${timeOf(since)}`;
+  since === null ? `${formatTimeSpan(outageMs)} downtime` : `down since ${timeOf(since)}`;
 
 function formatCause({ cause, sign, system }: Incident): string {
   if (cause === null) return sign ?? `${system} not ok`;

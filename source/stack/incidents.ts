@@ -1,4 +1,4 @@
-import type { StackComponent, StackEvent } from '../base/events.ts';
+import type { EventCode, StackComponent, StackEvent } from '../base/events.ts';
 import { isAnnouncedActionOver } from './announced.ts';
 import {
   addIncidentEvent,
@@ -20,8 +20,13 @@ export type Incident = {
   readonly to: number | null;
   /** A short description of the first symptom. It is shown in place of the cause when no cause is known. */
   readonly sign?: string;
-  /** The cause of the incident; null if unknown. `system` is set if the cause was the failure of that dependency. */
-  readonly cause: { readonly text: string; readonly by: string | null; readonly system?: StackComponent } | null;
+  /** null if unknown. `code` is that of the causing event; `system` is set instead if that dependency failed. */
+  readonly cause: Readonly<{
+    code?: EventCode | undefined;
+    text: string;
+    by: string | null;
+    system?: StackComponent;
+  }> | null;
   /** Members that went down, stopped responding or changed their role. */
   readonly affected: readonly string[];
   /** Offsets from `from` in ms, as in a drill report; null if the phase was not observed. */
@@ -142,8 +147,9 @@ function openIncident(
     system: part,
     from: Math.max(floor, Math.min(event.at, ...signs.filter(({ sign }) => sign.trouble).map((one) => one.event.at))),
     to: null,
+    // A verdict event reads `CHANGE: REASON`. The parts are only displayed.
     sign: stripTrailingParentheses(first === event ? event.text.replace(/^.*?: /, '') : first.text),
-    cause: part === 'engine' ? { text: stripTrailingParentheses(event.text.replace(/: .*/, '')), by: null } : null,
+    cause: part === 'engine' ? causeOf({ ...event, text: event.text.replace(/: .*/, ''), by: null }) : null,
     affected: [],
     phases: { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null },
     outageMs: isWriteTarget(part) ? 0 : null,

@@ -1,3 +1,4 @@
+import type { ErrorFields } from '../base/errors.ts';
 import type { ReadingStatus } from '../base/reading.ts';
 import type { ContainerState, Health, SystemName, Via } from '../base/topology.ts';
 import type { BySystem, ReportsBySystem } from '../systems/systems.ts';
@@ -23,17 +24,16 @@ export type Reason = {
 };
 
 /** Fields that every member row has besides its metrics: how fresh the data is, and the error if the probe failed. */
-export type RowReading = {
+export type RowReading = ErrorFields & {
   readonly name: string;
   readonly reading: ReadingStatus;
   readonly ageMs: number | null;
-  readonly error?: string;
   /** The name of the member's container, and the route by which the member is reached. */
   readonly container: string;
   readonly via: Via | null;
 };
 
-export type ContainerRow = {
+export type ContainerRow = ErrorFields & {
   readonly name: string;
   readonly service: string | null;
   /** The replica name, such as `api-2`, if the service is scaled. */
@@ -57,7 +57,6 @@ export type ContainerRow = {
   readonly uptimeMs: number | null;
   readonly reading: ReadingStatus;
   readonly ageMs: number | null;
-  readonly error?: string;
 };
 
 export type EtcdRow = RowReading & {
@@ -84,10 +83,9 @@ export type PatroniRow = RowReading & {
   readonly pendingRestart: boolean;
   readonly tags: Readonly<Record<string, unknown>>;
   readonly latencyMs: number | null;
-  readonly postgres: {
+  readonly postgres: ErrorFields & {
     readonly reading: ReadingStatus;
     readonly ageMs: number | null;
-    readonly error?: string;
     readonly tps: number | null;
     readonly connections: number | null;
     readonly maxConnections: number | null;
@@ -174,11 +172,10 @@ export type ClusterReport = {
   readonly [Kind in SystemName]: { readonly system: Kind; readonly name: string } & ReportsBySystem[Kind];
 }[SystemName];
 
-export type HostRow = {
+export type HostRow = ErrorFields & {
   readonly name: string;
   /** State of the connection to the host's container engine. */
   readonly state: 'connected' | 'reconnecting';
-  readonly error?: string;
   /** Number of this stack's containers on the host. */
   readonly containers: number;
   /** True if every cluster would keep or elect a writable leader after losing this host. */
@@ -191,11 +188,7 @@ export type Report = {
   readonly stack: string;
   readonly profile: string | null;
   readonly verdict: { readonly level: Level; readonly reasons: readonly Reason[] };
-  readonly engine: {
-    readonly state: 'connected' | 'reconnecting';
-    readonly version: string | null;
-    readonly error?: string;
-  };
+  readonly engine: ErrorFields & { readonly state: 'connected' | 'reconnecting'; readonly version: string | null };
   readonly containers: readonly ContainerRow[];
   /** Absent if there is only one host. */
   readonly hosts?: readonly HostRow[];

@@ -1,4 +1,4 @@
-import type { Problem } from '../base/errors.ts';
+import type { ErrorCode, Problem } from '../base/errors.ts';
 import type { HeartbeatState } from '../base/heartbeat.ts';
 import type { Reading } from '../base/reading.ts';
 import type { Container, DashboardServer, SystemName, Via } from '../base/topology.ts';
@@ -36,6 +36,7 @@ export type UnhealedFault = {
   readonly since: number | null;
   /** Why the last attempt to undo it failed. */
   readonly error?: string;
+  readonly code?: ErrorCode;
 };
 
 export type EngineView = {

@@ -8,14 +8,14 @@ export const strandedKey = ({ system, member, client }: StrandedClient): string 
 
 const short = (name: string): string => clip(name, 80);
 
-/** One message per pair of members: `backend still has 3 connections to patroni1, and none to patroni2, which leads`. */
+/** One message per pair of members: `backend still has 3 connections to patroni1 and none to the leader patroni2`. */
 export const describeStrandedClients = (stranded: readonly StrandedClient[]): readonly string[] =>
-  [...Map.groupBy(stranded, ({ member, leader }) => `${member}, and none to ${leader}, which leads`)].map(
+  [...Map.groupBy(stranded, ({ member, leader }) => `${member} and none to the leader ${leader}`)].map(
     ([where, group]) => {
       const connections = group.reduce((sum, one) => sum + one.connections, 0);
       const clientNames = list(group.map(({ client }) => short(client)));
       const writers = group.flatMap(({ client, writes }) => (writes ? [short(client)] : []));
-      const tries = `; ${group.length > 1 ? list(writers) : 'it'} ${writers.length > 1 ? 'try' : 'tries'} to write to ${group[0]?.member}`;
+      const tries = `; ${group.length > 1 ? list(writers) : 'it'} ${writers.length > 1 ? 'are' : 'is'} trying to write to ${group[0]?.member}`;
       return `${clientNames} still ${group.length > 1 ? 'have' : 'has'} ${plural(connections, 'connection')} to ${where}${writers.length > 0 ? tries : ''}`;
     },
   );
@@ -23,5 +23,5 @@ export const describeStrandedClients = (stranded: readonly StrandedClient[]): re
 /** These reasons have the level ok, because the stack is healthy and it is the client that needs fixing. */
 export const strandedReasons = ({ stranded = [] }: Snapshot): readonly Reason[] =>
   [...Map.groupBy(stranded, ({ system }) => system)].flatMap(([system, group]) =>
-    describeStrandedClients(group).map((text) => createReason(system as Name, 'ok', null, text)),
+    describeStrandedClients(group).map((text) => createReason(`${system as Name}.stranded-client`, 'ok', null, text)),
   );

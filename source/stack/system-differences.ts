@@ -2,7 +2,7 @@ import type { Fact } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import type { SystemName as Name } from '../base/topology.ts';
 import { systemNames } from '../systems/by-system.ts';
-import { createDifference, pairRowsByName } from '../systems/kit/changes.ts';
+import { pairRowsByName } from '../systems/kit/changes.ts';
 import type { System, SystemTypes } from '../systems/system.ts';
 import { type ReportsBySystem, systems } from '../systems/systems.ts';
 import { clustersIn, membersIn } from './clusters.ts';
@@ -13,22 +13,12 @@ type SystemReport = ReportsBySystem[Name];
 /** For each cluster, the last report in which its state was known. */
 export type KnownSystems = { readonly [cluster: string]: SystemReport };
 
-type ClusterEntry = {
-  readonly key: string;
-  readonly system: Name;
-  readonly cluster: string;
-  readonly report: SystemReport;
-};
+type ClusterEntry = Readonly<{ key: string; system: Name; cluster: string; report: SystemReport }>;
 
 /** Lists every system, or each of its clusters, with a key that is stable across reports. */
 const listClusters = (report: Report): readonly ClusterEntry[] =>
   systemNames.flatMap((system) =>
-    clustersIn(report, system).map(({ name, report: own }) => ({
-      key: `${system}@${name}`,
-      system,
-      cluster: name,
-      report: own,
-    })),
+    clustersIn(report, system).map(({ name, report }) => ({ key: `${system}@${name}`, system, cluster: name, report })),
   );
 
 /** Updates the last known reports. A cluster whose state is now unknown keeps its previous report. */
@@ -91,19 +81,14 @@ const isUnknown = (report: SystemTypes['report']): boolean =>
 
 /** Lists members that stopped or resumed responding. `absent` is skipped because a stopped container has its own event. */
 function responsivenessChanges(source: Name, old: readonly RowReading[], now: readonly RowReading[]): Difference[] {
-  return pairRowsByName(old, now).flatMap(({ was, is }) => {
-    const silent = was.reading === 'failed' || was.reading === 'absent';
-    if (is.reading === 'ok' && (silent || was.ageMs === null)) {
-      return [createDifference(source, 'good', `${is.name} answers${was.ageMs === null ? '' : ' again'}`, is.name)];
+  return pairRowsByName(old, now).flatMap(({ was, is: { name: subject, reading, error } }): Difference[] => {
+    const wasSilent = was.reading === 'failed' || was.reading === 'absent' || was.ageMs === null;
+    if (reading === 'ok' && wasSilent) {
+      const text = `${subject} is responding${was.ageMs === null ? '' : ' again'}`;
+      return [{ source, subject, level: 'good', code: `${source}.member-responsive`, text }];
     }
-    if (is.reading !== 'failed' || silent || was.ageMs === null) return [];
-    return [
-      createDifference(
-        source,
-        'bad',
-        `${is.name} does not answer${is.error === undefined ? '' : `: ${sanitizeLine(is.error)}`}`,
-        is.name,
-      ),
-    ];
+    if (reading !== 'failed' || wasSilent) return [];
+    const text = `${subject} did not answer${error === undefined ? '' : `: ${sanitizeLine(error)}`}`;
+    return [{ source, subject, level: 'bad', code: `${source}.member-unresponsive`, text }];
   });
 }

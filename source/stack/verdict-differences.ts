@@ -69,13 +69,14 @@ function levelsOf(report: Report): KnownLevels {
 
 function componentChange({ verdict }: Report, part: StackComponent, from: Level, to: Level): Difference {
   const reason = verdict.reasons.find(({ system }) => system === part);
-  const why = reason !== undefined ? `: ${reason.text}` : to === 'ok' && isWriteTarget(part) ? ': redundant again' : '';
+  const recovery = to === 'ok' && isWriteTarget(part) ? ': redundancy restored' : '';
   return {
     source: 'paws-top',
     system: part,
     subject: reason?.member ?? null,
     level: eventLevelByVerdict[to],
-    text: `${part} ${from} → ${to}${why}`,
+    code: 'verdict.changed',
+    text: `${part} ${from} → ${to}${reason === undefined ? recovery : `: ${reason.text}`}`,
     fact: { topic: `verdict.${part}`, value: to },
   };
 }
@@ -85,6 +86,7 @@ const componentRemoved = (part: StackComponent): Difference => ({
   system: part,
   subject: null,
   level: 'info',
+  code: 'verdict.component-removed',
   text: `${part} is no longer part of the stack`,
   fact: { topic: `verdict.${part}`, value: null },
 });
@@ -97,7 +99,8 @@ function stackChange(previous: Report, next: Report, reported: ReadonlySet<Stack
     source: 'paws-top',
     subject: first?.member ?? null,
     level: eventLevelByVerdict[level],
-    text: `${previous.verdict.level} → ${level}${why}`,
+    code: 'verdict.stack-changed',
+    text: `stack ${previous.verdict.level} → ${level}${why}`,
     fact: { topic: 'verdict', value: level },
     whole: level,
   };

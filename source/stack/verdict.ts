@@ -2,28 +2,20 @@ import { duration, sanitizeLine } from '../base/format.ts';
 import { levelRanks, worstLevelOf } from '../base/levels.ts';
 import { createReason } from '../base/member-reasons.ts';
 import { systemNames } from '../systems/by-system.ts';
-import type { Level, Reason } from './report.ts';
+import type { Reason, Report } from './report.ts';
 import type { Snapshot } from './snapshot.ts';
 
 /** While the engine is unreachable, readings older than this many poll intervals are stale. */
 const staleAfterIntervals = 3;
 
 /** Returns the overall verdict, worst reason first. If the container engine cannot be queried, it is unknown, not down. */
-export function verdictOf(
-  snapshot: Snapshot,
-  reasons: readonly Reason[],
-): { readonly level: Level; readonly reasons: readonly Reason[] } {
+export function verdictOf(snapshot: Snapshot, reasons: readonly Reason[]): Report['verdict'] {
   const watched = hasMonitoredTargets(snapshot);
   const engine = engineReason(snapshot, watched);
   if (engine !== null && (!watched || isSnapshotStale(snapshot))) return { level: 'unknown', reasons: [engine] };
   if (!watched) {
-    const nothing = createReason(
-      'engine',
-      'unknown',
-      null,
-      'nothing to watch: no container of a known system was found',
-    );
-    return { level: 'unknown', reasons: [nothing] };
+    const text = 'nothing to watch: no container of a supported system was found';
+    return { level: 'unknown', reasons: [createReason('engine.nothing-to-watch', 'unknown', null, text)] };
   }
   const all = sortReasons(engine === null ? reasons : [engine, ...reasons]);
   return { level: worstLevelOf(all), reasons: all };
@@ -47,16 +39,15 @@ function engineReason(snapshot: Snapshot, watched: boolean): Reason | null {
   const { engine } = snapshot;
   const message = engine.problem === null ? null : sanitizeLine(engine.problem.message);
   if (engine.state === 'connected') {
-    // For an error in the user's file, the message alone is the reason.
-    const text = engine.problem?.kind === 'usage' ? `${message}` : `the containers cannot be surveyed: ${message}`;
-    return message === null ? null : createReason('engine', 'unknown', null, text);
+    if (message === null) return null;
+    if (engine.problem?.kind === 'usage') return createReason('engine.invalid-config', 'unknown', null, message);
+    return createReason('engine.discovery-failed', 'unknown', null, `cannot discover the stack's members: ${message}`);
   }
   if (engine.version === null && !watched)
-    return createReason('engine', 'unknown', null, message ?? 'no container engine has answered yet');
-  const why = message === null ? '' : `: ${message}`;
-  const since = duration(Math.max(0, snapshot.at - engine.since));
-  const old = isSnapshotStale(snapshot) ? '; what is shown is from before' : '';
-  return createReason('engine', 'unknown', null, `the container engine has not answered for ${since}${old}${why}`);
+    return createReason('engine.unavailable', 'unknown', null, message ?? 'no container engine has answered yet');
+  const stale = isSnapshotStale(snapshot) ? ', so the data is stale' : '';
+  const text = `the container engine has not answered for ${duration(snapshot.at - engine.since)}${stale}`;
+  return createReason('engine.disconnected', 'unknown', null, message === null ? text : `${text}: ${message}`);
 }
 
 const order: readonly Reason['system'][] = ['engine', ...systemNames, 'containers'];

@@ -15,6 +15,6 @@ export const createTunnelProblemCheck =
     const { view, containers } = getState();
     const host = view?.hosts?.find(({ name }) => name === containers.get(member.container)?.host);
     if (view?.state === 'connected' && host?.problem == null) return null;
-    const message = `${host === undefined ? 'its engine' : `host ${host.name}`} does not answer`;
-    return { kind: 'unreachable', message, cause: null, tookMs: null };
+    const message = `${host === undefined ? 'its container engine' : `host ${host.name}`} did not answer`;
+    return { kind: 'unreachable', code: 'unreachable.tunnel-down', message, cause: null, tookMs: null };
   };

@@ -48,7 +48,7 @@ export function createRecorderFile(
     if (ended) return;
     ended = true;
     waiting = [];
-    failed(new StackError('precondition', `${path} is not recorded any more: ${message}`, { cause }));
+    failed(new StackError('precondition.recording-stopped', `stopped recording to ${path}: ${message}`, { cause }));
   }
 
   async function drain(): Promise<void> {
@@ -103,7 +103,7 @@ export function createRecorderFile(
       bytes += more.length;
       waitingBytes += more.length;
       waiting.push(more);
-      if (waitingBytes > maxBacklogBytes) fail('the disk takes nothing any more');
+      if (waitingBytes > maxBacklogBytes) fail('writes to the disk have stalled');
       writing ??= drain();
     },
     close() {
@@ -120,25 +120,22 @@ function createExclusiveFile(path: string): number {
     closeSync(descriptor);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === 'EEXIST') {
-      throw new StackError(
-        'usage',
-        `${path} is there already and is not written over; name another file, or remove it`,
-      );
-    }
-    throw new StackError('usage', `${path} can't be written: ${describeFileError(error)}`, { cause: error });
+    if (code === 'EEXIST')
+      throw new StackError('usage.file-exists', `${path} already exists; remove it or choose another file name`);
+    const message = `cannot write ${path}: ${describeFileError(error)}`;
+    throw new StackError('usage.file-not-writable', message, { cause: error });
   }
-  throw new StackError('usage', `${path} is no file; name one that is not there yet`);
+  throw new StackError('usage.not-a-file', `${path} is not a regular file; specify the name of a new file`);
 }
 
 const errorMessages: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no such folder',
-  ENOTDIR: 'there is no such folder',
-  EACCES: 'this user may not',
-  EPERM: 'this user may not',
-  EROFS: 'the disk is read-only',
-  ENOSPC: 'the disk is full',
-  EDQUOT: "this user's share of the disk is full",
+  ENOENT: 'no such directory',
+  ENOTDIR: 'no such directory',
+  EACCES: 'permission denied',
+  EPERM: 'operation not permitted',
+  EROFS: 'read-only file system',
+  ENOSPC: 'no space left on device',
+  EDQUOT: 'disk quota exceeded',
 };
 
 function describeFileError(error: unknown): string {

@@ -73,7 +73,7 @@ export function openRecordingFile(path: string): RecordingFile {
       payload({ offset, length }) {
         const bytes = Buffer.from(read(offset, length));
         if (bytes.length === length) return bytes;
-        throw new StackError('precondition', `${path} was shortened while it was read; open it again`);
+        throw new StackError('precondition.recording-truncated', `${path} was truncated while in use; open it again`);
       },
       close: () => closeSync(descriptor),
     };
@@ -83,6 +83,8 @@ export function openRecordingFile(path: string): RecordingFile {
   }
 }
 
+const hint = 'specify a file written by `paws-top record`';
+
 function openRegularFile(path: string): number {
   let descriptor: number | null = null;
   try {
@@ -91,23 +93,22 @@ function openRegularFile(path: string): number {
     if (fstatSync(descriptor).isFile()) return descriptor;
   } catch (cause) {
     const { code } = cause as NodeJS.ErrnoException;
-    const reason = code === 'ENOENT' ? 'there is no such file' : code === 'EACCES' ? 'this user may not read it' : code;
-    throw new StackError('usage', `${path} can't be read: ${reason}; name a file that \`paws-top record\` wrote`);
+    if (code === 'ENOENT') throw new StackError('usage.file-not-found', `cannot read ${path}: no such file; ${hint}`);
+    const reason = code === 'EACCES' ? 'permission denied' : code;
+    throw new StackError('usage.file-not-readable', `cannot read ${path}: ${reason}`);
   }
   closeSync(descriptor);
-  throw new StackError('usage', `${path} is no file; name one that \`paws-top record\` wrote`);
+  throw new StackError('usage.not-a-file', `${path} is not a regular file; ${hint}`);
 }
 
 function checkFirstLine(path: string, start: string): void {
   if (start.startsWith(recordingHeaderLine)) return;
-  if (start === '') throw new StackError('precondition', `${path} is empty: nothing was recorded into it`);
-  const later = Number(/^paws-top recording (\d+)\n/.exec(start)?.[1] ?? 0);
-  throw new StackError(
-    'precondition',
-    later > version
-      ? `${path} was recorded by a later paws-top (format ${later}, this one reads ${version}); update paws-top to read it`
-      : `${path} is no recording of paws-top; name a file that \`paws-top record\` wrote`,
-  );
+  if (start === '') throw new StackError('precondition.empty-recording', `${path} is empty: nothing was recorded`);
+  const format = Number(/^paws-top recording (\d+)\n/.exec(start)?.[1] ?? 0);
+  if (format <= version)
+    throw new StackError('precondition.not-a-recording', `${path} is not a paws-top recording; ${hint}`);
+  const message = `${path} has recording format ${format}, but this version supports only format ${version}`;
+  throw new StackError('precondition.unsupported-recording', `${message}; update paws-top to read it`);
 }
 
 type Read = (offset: number, length: number) => Buffer;

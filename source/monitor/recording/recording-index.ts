@@ -30,6 +30,8 @@ export type RecordingIndex = {
   readonly notes: readonly string[];
 };
 
+type Loss = { readonly bytes: number; snapshots: number };
+
 /** Scans the whole file without decoding its snapshots. */
 export function indexRecording(file: RecordingFile): RecordingIndex {
   let meta: RecordingMeta | null = null;
@@ -39,7 +41,7 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
   const figures = new Map<number, Pick<SnapshotIndexEntry, 'offset' | 'length'>>();
   const notes: string[] = [];
   /** Set after corruption: the deltas up to the next keyframe depend on unreadable data and are skipped. */
-  let lost: { readonly bytes: number; snapshots: number } | null = null;
+  let lost: Loss | null = null;
   let last = 0;
   const clock = createRecordedClock((from, to, laterMs) => notes.push(describeClockSetBack(from, to, laterMs)));
 
@@ -74,26 +76,19 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
       else lost = { bytes: damage.bytes + (lost?.bytes ?? 0), snapshots: lost?.snapshots ?? 0 };
     },
   );
-  endOfLoss('its end');
+  endOfLoss('the end');
   return { meta, places, events, drills, figures, notes };
 }
 
 const iso = (at: number): string => new Date(at).toISOString();
 
-const describeCorruption = (
-  { bytes, snapshots }: { bytes: number; snapshots: number },
-  last: number,
-  until: string,
-): string => {
-  const what = `${formatByteCount(bytes)} in the middle are damaged`;
-  const also = snapshots === 0 ? '' : `, and ${plural(snapshots, 'snapshot')} that need them`;
-  return `${what}${also}: from ${last === 0 ? 'its beginning' : iso(last)} to ${until} nothing new shows.`;
-};
+function describeCorruption({ bytes, snapshots }: Loss, last: number, until: string): string {
+  const skipped = plural(bytes, 'corrupt byte') + (snapshots === 0 ? '' : ` and ${plural(snapshots, 'snapshot')}`);
+  return `Skipped ${skipped}: the recording has no data from ${last === 0 ? 'the start' : iso(last)} to ${until}.`;
+}
 
 const describeClockSetBack = (last: number, at: number, laterMs: number): string =>
-  `The clock was put back from ${iso(last)} to ${iso(at)} meanwhile: what was seen from then on shows ${duration(laterMs)} later.`;
+  `The clock was set back from ${iso(last)} to ${iso(at)} during the recording: times after that are shown ${duration(laterMs)} later.`;
 
 const describeTruncation = (count: number): string =>
-  `Its last ${formatByteCount(count)} are left out: it was ended in the middle of writing them.`;
-
-const formatByteCount = (count: number): string => plural(count, 'byte');
+  `Skipped ${plural(count, 'byte')} at the end of the recording: the recorder was interrupted while writing.`;

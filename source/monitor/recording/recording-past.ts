@@ -84,13 +84,13 @@ function openMinute(
   return (nth) => {
     for (let index = decoded.length; index <= nth; index++) {
       const entry = indexEntries[first + index];
-      if (entry === undefined) throw new Error('beyond the end');
+      if (entry === undefined) throw new Error('snapshot index out of range');
       const packed = file.payload(entry);
       try {
         decoded.push(shiftSnapshotTimes(decoder.decode(unpack(entry.key, packed)), entry.shiftMs));
       } catch (cause) {
-        const when = new Date(entry.at).toISOString();
-        throw new StackError('garbage', `what was recorded at ${when} can't be read: show another moment`, { cause });
+        const message = `the snapshot recorded at ${new Date(entry.at).toISOString()} is corrupt; choose another time`;
+        throw new StackError('garbage.corrupt-snapshot', message, { cause });
       }
     }
     return decoded[nth] as Snapshot;

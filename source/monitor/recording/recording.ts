@@ -36,7 +36,7 @@ export function openRecording(path: string): OpenedRecording {
   const { meta, places, events, drills, figures, notes } = indexRecording(file);
   if (places.length === 0) {
     file.close();
-    throw new StackError('precondition', `${path} shows nothing: it was ended before anything was seen`);
+    throw new StackError('precondition.empty-recording', `${path} has no data: recording ended before the first poll`);
   }
   const past = createRecordedPast(file, places);
   const history = createRecordedHistory({

@@ -85,7 +85,7 @@ export function createByteReader(bytes: Uint8Array): ByteReader {
     text() {
       const size = varint();
       at += size;
-      if (at > buffer.length) throw new RangeError('text beyond the end');
+      if (at > buffer.length) throw new RangeError('string extends past the end of the buffer');
       return buffer.toString('utf8', at - size, at);
     },
   };

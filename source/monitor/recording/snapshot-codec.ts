@@ -67,7 +67,7 @@ export function createSnapshotDecoder() {
         before = toSizedJsonTree(JSON.parse(text) as Json);
         read = createValueReader();
       } else if (before === null) {
-        throw new Error('a change of nothing');
+        throw new Error('delta frame without a preceding keyframe');
       } else {
         before = applyDelta(before, bytes, read);
       }

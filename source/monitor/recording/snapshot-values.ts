@@ -118,7 +118,7 @@ export function createValueReader() {
     if (kind === kinds.float) return from.float();
     if (kind === kinds.json) return JSON.parse(from.text()) as Json;
     const text = kind === kinds.text ? from.text() : kind === kinds.known ? texts[from.varint()] : undefined;
-    if (text === undefined) throw new Error(`no kind ${kind} of value`);
+    if (text === undefined) throw new Error(`invalid value of kind ${kind}`);
     if (kind === kinds.text) texts.push(text);
     return text;
   };
