@@ -5,15 +5,17 @@ import type { RowReading } from '../../stack/report.ts';
 
 export type DifferenceLevel = Difference['level'];
 
+/** Creates the event for a change between two reports. The code's prefix is the event's source. */
 export const createDifference = (
-  source: SystemName,
+  code: `${SystemName}.${string}` | SystemName,
   level: DifferenceLevel,
   text: string,
   subject: string | null = null,
 ): Difference => ({
-  source,
+  source: code.split('.', 1)[0] as SystemName,
   subject,
   level,
+  code: code as `${string}.${string}`,
   text,
 });
 

@@ -1,4 +1,4 @@
-import { type ProblemKind, StackError } from '../../base/errors.ts';
+import { type ErrorCode, type ProblemKind, StackError } from '../../base/errors.ts';
 import { passwordNotFoundText } from '../../base/presence.ts';
 
 /** Maps Node's socket error codes to problem kinds. */
@@ -19,31 +19,34 @@ const kindOfCode: Readonly<Record<string, ProblemKind>> = {
   EPROTO: 'garbage',
 };
 
-const messageByKind: Readonly<Record<ProblemKind, string>> = {
-  timeout: 'did not answer in time',
-  refused: 'refuses connections: nobody listens there',
-  closed: 'closed the connection before it had answered',
-  unauthorized: 'does not accept the credentials that were found',
-  garbage: 'answered something that cannot be read',
-  rejected: 'said no',
-  unreachable: 'cannot be reached from here',
-  'not-running': 'does not run',
-  'no-engine': 'has no engine behind it',
-  'not-permitted': 'is closed to this user',
-  precondition: 'is not ready to be asked',
-  usage: 'was asked wrongly',
-  internal: 'could not be asked',
+const messageByKind: Readonly<Record<ProblemKind, (subject: string) => string>> = {
+  timeout: (subject) => `${subject} did not answer in time`,
+  refused: (subject) => `${subject}: connection refused`,
+  closed: (subject) => `${subject} closed the connection unexpectedly`,
+  unauthorized: (subject) => `authentication to ${subject} failed`,
+  garbage: (subject) => `${subject} sent an invalid response`,
+  rejected: (subject) => `${subject} rejected the request`,
+  unreachable: (subject) => `${subject} is unreachable`,
+  'not-running': (subject) => `${subject} is not running`,
+  'no-engine': (subject) => `the container engine of ${subject} is unavailable`,
+  'not-permitted': (subject) => `${subject}: permission denied`,
+  precondition: (subject) => `${subject} is not ready for requests`,
+  usage: (subject) => `invalid request to ${subject}`,
+  internal: (subject) => `cannot query ${subject}`,
 };
 
 /** Creates the StackError for a failed probe. `detail` is the member's own error message. */
-export function failure(kind: ProblemKind, subject: string, cause?: unknown, detail?: string): StackError {
-  const message = `${subject} ${messageByKind[kind]}${detail === undefined || detail === '' ? '' : `: ${oneLine(detail)}`}`;
-  return new StackError(kind, message, cause === undefined ? {} : { cause });
+export function failure(code: ErrorCode, subject: string, cause?: unknown, detail?: string): StackError {
+  const message = messageByKind[code.split('.', 1)[0] as ProblemKind](subject);
+  return new StackError(code, detail ? `${message}: ${oneLine(detail)}` : message, { cause });
 }
+
+export const noEndpointError = (subject: string): StackError =>
+  failure('unreachable.no-endpoint', subject, undefined, 'it has no published port or IP address');
 
 /** The error for a member that requires a password when we have none. */
 export const missingPasswordError = (subject: string, cause?: unknown): StackError =>
-  new StackError('unauthorized', `${subject} ${passwordNotFoundText}`, { cause });
+  new StackError('unauthorized.no-password', `${subject} ${passwordNotFoundText}`, { cause });
 
 /** Converts a socket error to a StackError by its code. A StackError passes through; unknown errors become `internal`. */
 export function socketFailure(subject: string, error: unknown): StackError {
