@@ -1,25 +1,7 @@
 /** The fields of Ink's key object that identify a chord (a key with its modifiers). */
-export type KeyFlags = {
-  readonly [flag in
-    | 'upArrow'
-    | 'downArrow'
-    | 'leftArrow'
-    | 'rightArrow'
-    | 'pageDown'
-    | 'pageUp'
-    | 'home'
-    | 'end'
-    | 'return'
-    | 'escape'
-    | 'tab'
-    | 'backspace'
-    | 'delete'
-    | 'ctrl'
-    | 'shift'
-    | 'meta']: boolean;
-};
+export type KeyFlags = Readonly<Record<(typeof namedKeys)[number][0] | 'tab' | 'ctrl' | 'shift' | 'meta', boolean>>;
 
-const named = [
+const namedKeys = [
   ['upArrow', 'up'],
   ['downArrow', 'down'],
   ['leftArrow', 'left'],
@@ -32,7 +14,7 @@ const named = [
   ['escape', 'esc'],
   ['backspace', 'backspace'],
   ['delete', 'delete'],
-] as const satisfies readonly (readonly [keyof KeyFlags, string])[];
+] as const;
 
 const controlCharacters: Record<string, string> = {
   '\r': 'enter',
@@ -48,7 +30,7 @@ const controlCharacters: Record<string, string> = {
  * if keys were typed faster than they were read (Ink passes them as one string), and none for unknown keys (F1, Alt+x).
  */
 export function chordsOf(input: string, key: KeyFlags): readonly string[] {
-  const name = named.find(([flag]) => key[flag])?.[1];
+  const name = namedKeys.find(([flag]) => key[flag])?.[1];
   if (name !== undefined) return [name];
   if (key.tab) return [key.shift ? 'shift+tab' : 'tab'];
   if (key.meta || input === '') return [];

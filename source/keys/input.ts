@@ -47,26 +47,26 @@ export function createTerminalInputParser(): TerminalInputParser {
   let buffered = '';
   let pasting = false;
   /** Whether the next sequence may lack its Esc, because it was treated as a key or read by a previous program. */
-  let escapeGone = true;
+  let mayLackEsc = true;
 
   /** Restores the leading Esc if the data is the remainder of a report. */
   const restoreEsc = (data: string): string => {
     const text = esc + data;
     const isRest = data.length > 1 && (matchAt(report, text, 0) !== null || /^(?:\[<\d|\]\d+;)/.test(data));
-    return escapeGone && isRest ? text : data;
+    return mayLackEsc && isRest ? text : data;
   };
 
   return {
     push(data) {
       const text = buffered === '' ? restoreEsc(data) : buffered + data;
       buffered = '';
-      escapeGone = false;
-      const pieces: InputChunk[] = [];
+      mayLackEsc = false;
+      const chunks: InputChunk[] = [];
       let keys = '';
-      const add = (sent: string): void => {
-        if (keys !== '') pieces.push({ keys });
+      const add = (sequence: string): void => {
+        if (keys !== '') chunks.push({ keys });
         keys = '';
-        pieces.push({ report: sent });
+        chunks.push({ report: sequence });
       };
       for (let at = 0; at < text.length; ) {
         if (pasting) {
@@ -88,10 +88,10 @@ export function createTerminalInputParser(): TerminalInputParser {
           at += next[0].length;
           continue;
         }
-        const sent = matchAt(report, text, at);
-        if (sent !== null) {
-          add(sent);
-          at += sent.length;
+        const sequence = matchAt(report, text, at);
+        if (sequence !== null) {
+          add(sequence);
+          at += sequence.length;
           continue;
         }
         if (matchAt(unfinished, text, at) !== null) {
@@ -104,8 +104,8 @@ export function createTerminalInputParser(): TerminalInputParser {
         pasting = pressed === pasteStart;
         at += pressed?.length ?? 1;
       }
-      if (keys !== '') pieces.push({ keys });
-      return pieces;
+      if (keys !== '') chunks.push({ keys });
+      return chunks;
     },
 
     patience() {
@@ -116,7 +116,7 @@ export function createTerminalInputParser(): TerminalInputParser {
     giveUp() {
       const keys = isEsc(buffered) ? escKey.repeat(buffered.length) : '';
       buffered = '';
-      escapeGone = keys !== '';
+      mayLackEsc = keys !== '';
       return keys === '' ? [] : [{ keys }];
     },
   };

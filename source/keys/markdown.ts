@@ -5,26 +5,26 @@ import { type Binding, type KeyScope, scopes } from './types.ts';
 
 /** The heading of each scope in the help and the README. */
 const scopeTitles: Record<KeyScope, string> = {
-  global: 'Everywhere',
-  list: 'In a list',
-  log: 'In logs',
-  sessions: 'In the sessions',
-  dialog: 'In a menu',
-  drill: 'In the drills',
-  past: 'In the past',
-  text: 'While typing',
+  global: 'General',
+  list: 'Lists',
+  log: 'Logs',
+  sessions: 'Sessions',
+  dialog: 'Menus and dialogs',
+  drill: 'Drills',
+  past: 'History and replay',
+  text: 'Text input',
 };
 
 /** Whether a binding applies only when logs are available. */
 export const isLogBinding = ({ scope, intent }: Binding): boolean =>
   scope === 'log' || intent.ui.startsWith('log') || intent.ui === 'toggle' || intent.ui === 'all';
 
-/** Groups the bindings that pass `offered` by scope, omitting empty scopes. */
+/** Groups the bindings that pass `isIncluded` by scope, omitting empty scopes. */
 export function keyGroups(
-  offered: (binding: Binding) => boolean = () => true,
+  isIncluded: (binding: Binding) => boolean = () => true,
 ): readonly { readonly scope: KeyScope; readonly title: string; readonly bindings: readonly Binding[] }[] {
   return scopes
-    .map((scope) => ({ scope, title: scopeTitles[scope], bindings: bindingsIn(scope).filter(offered) }))
+    .map((scope) => ({ scope, title: scopeTitles[scope], bindings: bindingsIn(scope).filter(isIncluded) }))
     .filter((group) => group.bindings.length > 0);
 }
 
@@ -34,10 +34,7 @@ export function showChords(binding: Binding, ascii = false): string {
 }
 
 /** Returns the help entries for the keys available in every stack, followed by those for the mouse. */
-const helpGroups = (): readonly {
-  readonly title: string;
-  readonly deeds: readonly { readonly keys: string; readonly help: string }[];
-}[] => [
+const helpGroups = () => [
   ...keyGroups(({ further }) => further !== true).map(({ title, bindings }) => ({
     title,
     deeds: bindings.map((binding) => ({ keys: showChords(binding), help: binding.help })),
@@ -53,7 +50,7 @@ export function keysMarkdown(): string {
       return `| ${title} | ${each.join(' ')} | ${help.replaceAll('|', '\\|')} |`;
     }),
   );
-  return ['| where | keys | what |', '| --- | --- | --- |', ...rows, ''].join('\n');
+  return ['| context | keys | action |', '| --- | --- | --- |', ...rows, ''].join('\n');
 }
 
 /** The key table as plain text, for `paws-top keys`. */

@@ -12,13 +12,10 @@ const turns: Readonly<Record<string, number>> = { 0: 0, 64: -1, 65: 1 };
 
 /** Help entries for the mouse, in the same shape as the key entries that they are shown with. */
 export const mouseHelp = {
-  title: 'With the mouse',
+  title: 'Mouse',
   deeds: [
-    { keys: 'click', help: 'Select the row, the pane or the choice under it, and nothing more: Enter acts' },
-    { keys: 'wheel', help: 'Scroll what is under it' },
-    {
-      keys: 'Shift+drag',
-      help: 'Mark text (iTerm2: Option, Terminal on macOS: Fn); with --no-mouse dragging alone does',
-    },
+    { keys: 'click', help: 'Select a row, pane or menu item; a click never runs an action' },
+    { keys: 'wheel', help: 'Scroll the pane or list under the pointer' },
+    { keys: 'Shift+drag', help: 'Select text (iTerm2: Option+drag; macOS Terminal: Fn+drag; --no-mouse: drag)' },
   ],
 } as const;

@@ -22,13 +22,9 @@ export function resolveChord(
   return null;
 }
 
-/** The bindings of one scope, in the table's order. */
-export function bindingsIn(scope: KeyScope): readonly Binding[] {
-  return bindings.filter((binding) => binding.scope === scope);
-}
+export const bindingsIn = (scope: KeyScope): readonly Binding[] => bindings.filter((each) => each.scope === scope);
 
-/** Whether an intent may change the stack. */
-export const changesStack = ({ ui }: Intent): boolean => changing.has(ui);
-const changing: ReadonlySet<Intent['ui']> = new Set(
+export const changesStack = ({ ui }: Intent): boolean => stackChangingIntents.has(ui);
+const stackChangingIntents: ReadonlySet<Intent['ui']> = new Set(
   bindings.filter(({ changes }) => changes === true).map(({ intent }) => intent.ui),
 );

@@ -16,26 +16,9 @@ export type Intent =
   | { readonly ui: 'jump'; readonly to: 'first' | 'last' }
   | { readonly ui: 'pane'; readonly to: PaneId }
   | { readonly ui: 'pane-step'; readonly by: 1 | -1 }
-  | {
-      readonly ui:
-        | 'open'
-        | 'back'
-        | 'zoom'
-        | 'filter'
-        | 'sort'
-        | 'stopped'
-        | 'hold'
-        | 'graph-span'
-        | 'refresh'
-        | 'events'
-        | 'palette'
-        | 'help'
-        | 'quit'
-        | 'quit-now'
-        | 'accept'
-        | 'erase'
-        | 'erase-all';
-    }
+  | { readonly ui: 'open' | 'back' | 'zoom' | 'filter' | 'sort' | 'stopped' | 'hold' | 'graph-span' | 'refresh' }
+  | { readonly ui: 'events' | 'palette' | 'help' | 'quit' | 'quit-now' }
+  | { readonly ui: 'accept' | 'erase' | 'erase-all' }
   | DrillIntent
   | LogIntent
   | ActionIntent

@@ -19,9 +19,17 @@ export function filterFor(typed: string): Filter {
     return { matches: (text) => pattern.test(text) || asText(text), problem: null };
   } catch (error) {
     const why = error instanceof Error ? (error.message.split(': ').at(-1) ?? '') : '';
-    return { matches: asText, problem: `not a regular expression (${why}): matched as plain text` };
+    return { matches: asText, problem: `invalid regex (${why}); matching as plain text` };
   }
 }
+
+/** Returns the items whose text contains the typed letters in order, best match first. */
+export const fuzzySearch = <T>(typed: string, items: readonly T[], textOf: (item: T) => string): readonly T[] =>
+  items
+    .map((item) => ({ item, score: fuzzyScore(typed, textOf(item)) }))
+    .filter(({ score }) => score !== null)
+    .sort((a, b) => Number(b.score) - Number(a.score))
+    .map(({ item }) => item);
 
 /** Scores how well the typed letters match a name as a subsequence. Higher is better; null means no match. */
 export function fuzzyScore(typed: string, name: string): number | null {

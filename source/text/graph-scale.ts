@@ -1,4 +1,3 @@
-/** The bounds of a graph's vertical axis. */
 export type AxisScale = { readonly bottom: number; readonly top: number };
 
 export type ScaleOptions = {

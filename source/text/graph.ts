@@ -56,12 +56,7 @@ function renderPlot({ points, stepMs, to }: MetricGraph, options: PlotOptions): 
   );
   const shares = dots.map((dot): GraphBucket => dot && normalizeBucket(dot, scale));
   const rows = (options.braille ? brailleCells : blockCells)(shares, options.lines);
-  return {
-    rows: rows.map((row) => row.padEnd(options.columns)),
-    scale,
-    lowest,
-    highest,
-  };
+  return { rows: rows.map((row) => row.padEnd(options.columns)), scale, lowest, highest };
 }
 
 function bucketOf(points: MetricGraph['points'], first: number, size: number): GraphBucket {

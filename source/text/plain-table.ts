@@ -9,11 +9,7 @@ export type Colour = 'green' | 'yellow' | 'red' | 'magenta' | 'bold' | 'dim';
 export type Cell = { readonly text: string; readonly align: 'left' | 'right'; readonly colour: Colour | undefined };
 
 export const cell = (text: string, colour?: Colour): Cell => ({ text: sanitizeLine(text), align: 'left', colour });
-export const rightCell = (text: string, colour?: Colour): Cell => ({
-  text: sanitizeLine(text),
-  align: 'right',
-  colour,
-});
+export const rightCell = (text: string, colour?: Colour): Cell => ({ ...cell(text, colour), align: 'right' });
 
 /** Colours the text if `on` is set. The stream is not checked, because the caller has already decided. */
 export const paint = (text: string, colour: Colour | undefined, on: boolean): string =>

@@ -15,6 +15,12 @@ export const joinSpans = (groups: readonly Spans[], separator: string): Spans =>
     .filter((group) => group.some(({ text }) => text !== ''))
     .flatMap((group, index) => (index === 0 ? group : [span(separator), ...group]));
 
+/** Builds a title such as `Drill ── patroni-leader-kill`, with the first part in bold. */
+export const titleSpans = (...[name = '', ...details]: readonly string[]): Spans => [
+  span(sanitizeText(name), 'strong'),
+  ...details.flatMap((text) => [span(' ── ', 'faint'), span(sanitizeText(text))]),
+];
+
 /** Wraps text to `columns` after a prefix such as a mark or a name, with a hanging indent. */
 export function hangingIndentSpans(before: Spans, text: string, columns: number, style: Style = 'plain'): Spans[] {
   const indent = spansWidth(before);
@@ -49,7 +55,7 @@ export function paintLine(spans: Spans, columns: number, theme: Theme): string {
 /** Renders the selected row: like `paintLine`, but in inverse video and without the spans' styles. */
 export function paintSelectedLine(spans: Spans, columns: number, theme: Theme): string {
   const whole = { ...spans.find(({ link }) => link !== undefined), ...span(spans.map(({ text }) => text).join('')) };
-  return theme.paint.picked(paintLine([whole], columns, theme));
+  return theme.paint.inverse(paintLine([whole], columns, theme));
 }
 
 /** Renders a line with a left-aligned and a right-aligned part. The right part is dropped if both do not fit. */

@@ -1,7 +1,7 @@
 import { type Spans, span, spansWidth, type TextSpan } from './spans.ts';
 import { padToWidth, sanitizeText, widthOf } from './text.ts';
 
-/** A table column. Identity columns are left-aligned; metric (`figure`) columns are right-aligned and sort largest first. */
+/** A table column. `identity` columns are left-aligned; `figure` (numeric) columns are right-aligned and sort descending. */
 export type Column<Row> = {
   readonly id: string;
   readonly title: string;
@@ -15,6 +15,15 @@ export type Column<Row> = {
   /** Returns the sort key of a row. A column without this method is not sortable. */
   sort?(row: Row): number | string | null;
 };
+
+type ColumnContent<Row> = Pick<Column<Row>, 'cell' | 'sort' | 'grows'>;
+const columnOfKind =
+  (kind: Column<never>['kind']) =>
+  <Row>(id: string, title: string, width: number, keep: number, content: ColumnContent<Row>): Column<Row> => {
+    return { id, title, kind, width, keep, ...content };
+  };
+export const leftAlignedColumn = columnOfKind('identity');
+export const rightAlignedColumn = columnOfKind('figure');
 
 export type Sort = { readonly column: string; readonly descending: boolean };
 
@@ -42,15 +51,15 @@ export type SectionOptions<Row> = {
   readonly rows: readonly Row[];
   readonly key: (row: Row) => string;
   /** For a row without current metrics: messages to show after the first two columns, longest first. Otherwise null. */
-  readonly trouble: (row: Row) => readonly TextSpan[] | null;
+  readonly trouble?: (row: Row) => readonly TextSpan[] | null;
   /** Whether to dim a row because its metrics may be stale. */
   readonly dim?: (row: Row) => boolean;
-  readonly sort: Sort | undefined;
+  readonly sort?: Sort | undefined;
 };
 
 /** Builds a table from rows of any type. The result does not expose the row type. */
 export function createTableSection<Row>(options: SectionOptions<Row>): TableSection {
-  const { columns, key, trouble, dim = () => false, sort } = options;
+  const { columns, key, trouble = () => null, dim = () => false, sort } = options;
   const rows = sorted(options.rows, columns, sort);
   const plans = new Map<number, Plan<Row>>();
   const planFor = (width: number): Plan<Row> => {
@@ -85,11 +94,8 @@ export function createTableSection<Row>(options: SectionOptions<Row>): TableSect
       ).map(({ column, columns: room, before }) => {
         const cell = column.cell(row, room);
         const { text, style } = typeof cell === 'string' ? span(sanitizeText(cell)) : cell;
-        const cellStyle =
-          (style === 'plain' && (dimmed || problemMessages !== null)) || (style === 'strong' && dimmed)
-            ? 'faint'
-            : style;
-        return span(' '.repeat(before) + padToWidth(text, room, alignOf(column)), cellStyle);
+        const isFaint = (style === 'plain' && (dimmed || problemMessages !== null)) || (style === 'strong' && dimmed);
+        return span(' '.repeat(before) + padToWidth(text, room, alignOf(column)), isFaint ? 'faint' : style);
       });
       if (problemMessages === null) return spans;
       const room = width - spansWidth(spans) - 2;

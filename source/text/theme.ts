@@ -6,7 +6,7 @@ import { type ServiceHue, serviceHues } from './service-hues.ts';
  * Semantic styles rather than colours. Normal text is unstyled, so that problems stand out on dark and light
  * backgrounds. Yellow is unreadable on white, so a warning's text is `strong` and only its symbol is coloured.
  */
-export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'picked' | ServiceHue;
+export type Style = 'plain' | 'faint' | 'strong' | 'good' | 'warning' | 'bad' | 'inverse' | ServiceHue;
 
 /** The terminal's display capabilities. All styling decisions are made here. */
 export type Theme = {
@@ -31,7 +31,7 @@ const styleCodes: Record<Style, StyleCodes> = {
   good: { color: '32' },
   warning: { on: '1', off: '22', color: '33' },
   bad: { on: '1', off: '22', color: '31' },
-  picked: { on: '7', off: '27' },
+  inverse: { on: '7', off: '27' },
   ...hueStyleCodes(),
 };
 

@@ -67,7 +67,7 @@ export function App({ mouse, onQuit, onFirstFrame, ...props }: AppProps) {
       if (scopesOf(state())[0] === 'text') change(insertText(state(), sanitizeText(text)));
     }),
   );
-  // biome-ignore lint/correctness/useExhaustiveDependencies: once, when the first frame has been drawn
+  // biome-ignore lint/correctness/useExhaustiveDependencies: runs once, after the first frame is drawn
   useEffect(() => {
     setImmediate(onFirstFrame);
   }, []);

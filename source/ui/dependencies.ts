@@ -8,7 +8,6 @@ import type { ActionController } from '../systems/kit/types.ts';
 
 /** The optional services that the UI can use besides monitoring. If a service is null, its keys are unavailable. */
 export type UiDependencies = {
-  /** Runs drills and heals their faults. */
   readonly drills: Drills | null;
   /** Creates the logs service when the first log is opened. The provider of this function must close it. */
   readonly logs: (() => Promise<LogPipeline>) | null;
@@ -55,11 +54,9 @@ export function availableKeysFor(dependencies: UiDependencies) {
     /** Whether history can be browsed. `replay` is true if a recording is being played back. */
     travel: travel !== null,
     replay,
-    /** Whether the recording contains drill reports. */
     reports: reportAt !== null,
     /** Whether the session can be recorded. */
     records: recording !== null,
-    /** Why changes are disabled regardless of the displayed time. The affected keys remain and show this message. */
     frozen,
   } as const;
 }

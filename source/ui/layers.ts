@@ -41,7 +41,7 @@ export type DrillLayer =
     }
   /** A drill's progress. `top` is the first visible line; null shows the top plus the newest timeline entries. */
   | { readonly kind: 'drill'; readonly top: number | null }
-  | { readonly kind: 'heal'; readonly stage: 'asking' | 'healing' | 'done'; readonly said: readonly string[] }
+  | { readonly kind: 'heal'; readonly stage: 'confirming' | 'healing' | 'done'; readonly said: readonly string[] }
   /** Shown when the user quits while a drill or action is running. */
   | { readonly kind: 'leave' };
 
@@ -70,8 +70,8 @@ export type UiState = ReturnType<typeof availableKeysFor> & {
   readonly places: Readonly<Partial<Record<PaneId, number>>>;
   readonly filters: Readonly<Partial<Record<PaneId, string>>>;
   readonly sorts: Readonly<Partial<Record<PaneId | SessionView, Sort>>>;
-  /** Whether printable keys go into the top filter. With `anew`, the first key replaces the existing text. */
-  readonly typing: boolean | 'anew';
+  /** Whether printable keys go into the top filter. With `replace`, the first key replaces the existing text. */
+  readonly typing: boolean | 'replace';
   readonly showStopped: boolean;
   readonly holding: boolean;
   readonly ended: boolean;

@@ -38,21 +38,13 @@ export type ScreenOptions = {
  * heals. If the caller has not ended the process 800 ms later, it is ended here.
  */
 export async function runScreen(options: ScreenOptions): Promise<number> {
-  const {
-    monitor,
-    readOnly,
-    notify = null,
-    mouse: usesMouse = true,
-    color,
-    onFirstFrame = monitor.start,
-    clock = systemClock,
-    env = process.env,
-  } = options;
+  const { monitor, readOnly, color, notify = null, mouse: usesMouse = true } = options;
+  const { onFirstFrame = monitor.start, clock = systemClock, env = process.env } = options;
   const means = { ...noUiDependencies, ...options.means };
   const { drills, actions } = means;
   const { stdin = process.stdin, stdout = process.stdout, stderr = process.stderr, exit = process.exit } = options;
   if (env.TERM === 'dumb') {
-    stderr.write('paws-top: this terminal (TERM=dumb) cannot show the screen; try `paws-top status`\n');
+    stderr.write('paws-top: cannot show the interactive UI on this terminal (TERM=dumb); use `paws-top status`\n');
     return 1;
   }
   const { render, App } = await loadScreen();
@@ -60,11 +52,8 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
   const write = (text: string): void => {
     stdout.write(text);
   };
-  const pace = createFramePacer({
-    clock,
-    write,
-    bytes: () => (stdout as { bytesWritten?: number }).bytesWritten ?? null,
-  });
+  const bytes = () => (stdout as { bytesWritten?: number }).bytesWritten ?? null;
+  const pace = createFramePacer({ clock, write, bytes });
   const mouse = usesMouse ? createMouse() : null;
   let stopped = false;
   const terminal = guardTerminal({
@@ -87,7 +76,7 @@ export async function runScreen(options: ScreenOptions): Promise<number> {
       <App
         monitor={monitor}
         readOnly={readOnly}
-        means={{ ...means, frozen: means.frozen ?? (readOnly ? 'read-only: nothing can be changed from here' : null) }}
+        means={{ ...means, frozen: means.frozen ?? (readOnly ? 'cannot change the stack in read-only mode' : null) }}
         pace={pace}
         mouse={mouse}
         write={write}

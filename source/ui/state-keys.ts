@@ -82,7 +82,7 @@ const staticDialogs: ReadonlySet<Layer['kind']> = new Set([
   'leave',
   'log-time',
   'log-save',
-  'action-ask',
+  'action-input',
 ]);
 
 /** Whether a binding is available at all. For example, --read-only removes keys that change the stack. */

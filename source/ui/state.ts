@@ -33,14 +33,12 @@ export function reduce(before: UiState, intent: Intent, shown: ScreenLayout): Ui
     case 'back':
       return back(state, shown);
     case 'move':
-      if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
-      return move(state, intent.by, shown);
     case 'page':
-      if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
-      return move(state, Math.trunc(intent.by * Math.max(1, shown.page)) || Math.sign(intent.by), shown);
     case 'jump':
       if (top?.kind === 'log') return moveInLog(state, top, intent, shown.log);
-      return move(state, intent.to === 'first' ? -Infinity : Infinity, shown);
+      if (intent.ui === 'jump') return move(state, intent.to === 'first' ? -Infinity : Infinity, shown);
+      if (intent.ui === 'move') return move(state, intent.by, shown);
+      return move(state, Math.trunc(intent.by * Math.max(1, shown.page)) || Math.sign(intent.by), shown);
     case 'pane':
       return focus(state, intent.to, shown);
     case 'pane-step': {
@@ -52,7 +50,7 @@ export function reduce(before: UiState, intent: Intent, shown: ScreenLayout): Ui
     case 'open':
       return openSelection(state, shown);
     case 'filter':
-      return { ...state, typing: filterOf(state) === '' || 'anew' };
+      return { ...state, typing: filterOf(state) === '' || 'replace' };
     case 'sort':
       return sortMenu(state, shown);
     case 'stopped':
@@ -83,13 +81,13 @@ const nextSpan = { '10m': '2h', '2h': '24h', '24h': '10m' } as const;
 
 /** Returns the state after text is typed or pasted. */
 export const insertText = (state: UiState, text: string): UiState =>
-  editText(withoutLogMessage(state), (before) => (state.typing === 'anew' ? text : before + text));
+  editText(withoutLogMessage(state), (before) => (state.typing === 'replace' ? text : before + text));
 
 function editText(before: UiState, change: (text: string) => string): UiState {
   const state = { ...before, typing: before.typing !== false };
   const top = state.layers.at(-1);
   if (top?.kind === 'confirm') return replaceTop(state, { ...top, typed: change(top.typed), trouble: null });
-  if (top?.kind === 'log-time' || top?.kind === 'log-save' || top?.kind === 'action-ask' || top?.kind === 'action')
+  if (top?.kind === 'log-time' || top?.kind === 'log-save' || top?.kind === 'action-input' || top?.kind === 'action')
     return replaceTop(state, { ...top, typed: change(top.typed), trouble: null });
   const filter = change(filterOf(state));
   if (top === undefined) {
@@ -116,7 +114,7 @@ function quit(state: UiState, shown: ScreenLayout): UiState {
     : { ...state, ended: true };
 }
 
-/** Esc undoes one thing, the first that applies: typing, the filter or search, hold, marks, or the top layer. */
+/** Esc undoes one thing, the first that applies: typing, the filter or search, the pause, marks, or the top layer. */
 function back(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const isDialog = top !== undefined && top.kind !== 'drill' && !('filter' in top);
@@ -153,13 +151,9 @@ function move(state: UiState, by: number, shown: ScreenLayout): UiState {
   // The events screen moves its selection. Past either end, or without a selection, the lines scroll instead.
   if (top.kind !== 'events' || at < 0 || to === at) return replaceTop(state, { ...top, top: clamp(first + by, last) });
   const selected = { ...state.selected, timeline: shown.keys[to] ?? '' };
-  return {
-    ...replaceTop(state, {
-      ...top,
-      top: by === Infinity ? by : scrollIntoView(shown.linesOf?.(to) ?? { from: to, to: to + 1 }, first, shown.page),
-    }),
-    selected,
-  };
+  const range = shown.linesOf?.(to) ?? { from: to, to: to + 1 };
+  const line = by === Infinity ? by : scrollIntoView(range, first, shown.page);
+  return { ...replaceTop(state, { ...top, top: line }), selected };
 }
 
 /** Returns the top line that brings the range into view with the least scrolling. */

@@ -107,7 +107,7 @@ const drillStates: Record<string, UiState> = {
   missing: { ...initialState, layers: [{ kind: 'confirm', plan: odd, typed: '', trouble: null }] },
   drill: { ...initialState, layers: [{ kind: 'drill', top: null }] },
   scrolled: { ...initialState, layers: [{ kind: 'drill', top: 7 }] },
-  asking: { ...initialState, layers: [{ kind: 'heal', stage: 'asking', said: [] }] },
+  asking: { ...initialState, layers: [{ kind: 'heal', stage: 'confirming', said: [] }] },
   healed: { ...initialState, layers: [{ kind: 'heal', stage: 'done', said: [longWideText] }] },
   leave: { ...initialState, layers: [{ kind: 'leave' }] },
 };
@@ -227,7 +227,7 @@ test('every line is as wide as the terminal on all action screens', { timeout: 3
     menu: { kind: 'actions', of: 'selection', subjects, index: 2, filter: '', note: null },
     nothing: { kind: 'actions', of: 'selection', subjects, index: 0, filter: '数', note: longWideText },
     profiles: { kind: 'actions', of: 'profiles', subjects: [], index: 99, filter: '', note: longWideText },
-    ask: { kind: 'action-ask', action: setting, targets: subjects, typed: longWideText, trouble: longWideText },
+    ask: { kind: 'action-input', action: setting, targets: subjects, typed: longWideText, trouble: longWideText },
     looking: { ...dialog, preview: null },
     dialog,
     refused: { ...dialog, preview: preview({ refused: longWideText }) },

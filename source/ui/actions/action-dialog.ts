@@ -1,7 +1,7 @@
 import { list } from '../../base/format.ts';
 import type { ActionPreview, DangerLevel, DiffLine, Target } from '../../systems/kit/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { hangingIndentSpans, type Spans, span, type TextSpan } from '../../text/spans.ts';
+import { hangingIndentSpans, type Spans, span, type TextSpan, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateStart } from '../../text/text.ts';
 import { markedPanelLines, type Panel, type PanelLine, panelOf } from '../frame/panel.ts';
 import type { ScreenModel } from '../frame/screen.ts';
@@ -14,24 +14,26 @@ export function actionDialog(layer: ActionDialog, model: ScreenModel, room: numb
   const columns = model.columns - 4;
   const { action, targets, preview, top, trouble } = layer;
   const title = actionTitleOf(action.label, targets);
-  const warned =
+  const warningLines =
     trouble === null || needsTypedConfirmation(layer) ? [] : markedPanelLines([span('▲', 'warning')], trouble, columns);
-  const named = needsTypedConfirmation(layer) ? confirmationLines(layer, columns) : [];
+  const promptLines = needsTypedConfirmation(layer) ? confirmationLines(layer, columns) : [];
   if (preview === null)
-    return panelOf({ title, text: [line('looking …')], top, foot: [...warned, ...named] }, model, room);
+    return panelOf({ title, text: [line('loading …')], top, foot: [...warningLines, ...promptLines] }, model, room);
   if (preview.refused !== null) {
-    const text = [line('It cannot be done now:'), ...markedPanelLines([span('✖', 'bad')], preview.refused, columns)];
-    return panelOf({ title, text, top, foot: warned }, model, room);
+    const text = [
+      line('This action cannot run now:'),
+      ...markedPanelLines([span('✖', 'bad')], preview.refused, columns),
+    ];
+    return panelOf({ title, text, top, foot: warningLines }, model, room);
   }
   const skippedLines = layer.left.flatMap((sentence) => markedPanelLines([span('▲', 'warning')], sentence, columns));
   const text = [...skippedLines, ...previewLines(preview, action.danger, columns)];
-  const foot = [...warned, ...choiceLines(layer), ...named];
+  const foot = [...warningLines, ...choiceLines(layer), ...promptLines];
   return panelOf({ title, text, top, foot }, model, room);
 }
 
-/** Renders the prompt for an action's input. */
 export function actionInputDialog(
-  layer: Extract<Layer, { kind: 'action-ask' }>,
+  layer: Extract<Layer, { kind: 'action-input' }>,
   model: ScreenModel,
   room: number,
 ): Panel {
@@ -49,11 +51,11 @@ export function actionInputDialog(
 const line = (text: string): PanelLine => ({ spans: [span(sanitizeText(text))] });
 
 /** Formats a title such as `Restart ── patroni2 (paws-patroni2-1)`. */
-export const actionTitleOf = (label: string, targets: readonly Target[]): Spans => [
-  span(sanitizeText(label.charAt(0).toUpperCase() + label.slice(1)), 'strong'),
-  span(' ── ', 'faint'),
-  span(sanitizeText(targets.length === 1 ? fullName(targets[0]) : list(targets.map(({ name }) => name)))),
-];
+export const actionTitleOf = (label: string, targets: readonly Target[]): Spans =>
+  titleSpans(
+    label.charAt(0).toUpperCase() + label.slice(1),
+    targets.length === 1 ? fullName(targets[0]) : list(targets.map(({ name }) => name)),
+  );
 
 function fullName(target: Target | undefined): string {
   if (target === undefined) return '';
@@ -76,7 +78,7 @@ function previewLines(
   return [
     ...effects.flatMap((text) => markedPanelLines([dangerMarks[danger]], text, columns)),
     ...diff.flatMap((change) => diffLines(change, columns)),
-    ...literal.flatMap((request, index) => literalLines(request, index === 0 ? 'sends' : '', columns)),
+    ...literal.flatMap((request, index) => literalLines(request, index === 0 ? 'request' : '', columns)),
   ];
 }
 
@@ -104,16 +106,16 @@ const choiceLines = ({ preview, index }: ActionDialog): readonly PanelLine[] =>
 /** Renders the confirmation prompt, the text typed so far and any error. */
 function confirmationLines(layer: ActionDialog, columns: number): readonly PanelLine[] {
   const { typed, trouble } = layer;
-  const wrong = trouble === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(trouble)}`, 'strong')];
+  const input = truncateStart(sanitizeText(typed), Math.max(8, columns - 40));
+  const error = trouble === null ? [] : [span(' ✖', 'bad'), span(` ${sanitizeText(trouble)}`, 'strong')];
   return [
-    { spans: [span('Type '), span(sanitizeText(confirmationText(layer)), 'strong'), span(' and press Enter:')] },
     {
       spans: [
-        span('> ', 'strong'),
-        span(truncateStart(sanitizeText(typed), Math.max(8, columns - 40))),
-        span('▏'),
-        ...wrong,
+        span('Type '),
+        span(sanitizeText(confirmationText(layer)), 'strong'),
+        span(' and press Enter to confirm:'),
       ],
     },
+    { spans: [span('> ', 'strong'), span(input), span('▏'), ...error] },
   ];
 }

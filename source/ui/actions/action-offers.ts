@@ -1,7 +1,7 @@
 import type { SystemName } from '../../base/topology.ts';
 import { ambiguousClusterMessage } from '../../stack/clusters.ts';
 import type { Action, ActionScope, StackState, Target } from '../../systems/kit/types.ts';
-import { fuzzyScore } from '../../text/filter.ts';
+import { fuzzySearch } from '../../text/filter.ts';
 import type { ActionOffer, RowSubject } from './action-types.ts';
 
 /** The order of the groups in the action menu. */
@@ -34,7 +34,7 @@ function offersOf(
 
 /** Returns the reason why all actions are unavailable if the container engine is not responding; otherwise null. */
 export const engineUnavailableReason = ({ report }: Pick<StackState, 'report'>): string | null =>
-  report.engine.state === 'connected' ? null : 'the container engine does not answer';
+  report.engine.state === 'connected' ? null : 'the container engine did not answer';
 
 /** Whether the action neither changes nor queries any cluster. */
 const isClusterIndependent = ({ scope, danger }: Action): boolean => scope === 'container' && danger === 'safe';
@@ -44,10 +44,10 @@ export function offerOf(action: Action, subjects: readonly RowSubject[], seen: S
   const targets = targetsFor(action, subjects, seen);
   if (targets.length === 0) return null;
   const changed = ['stack', 'profile'].includes(action.scope) ? undefined : targets.map(({ system }) => system);
-  const gone =
+  const blockReason =
     engineUnavailableReason(seen) ??
     (isClusterIndependent(action) ? null : ambiguousClusterMessage(seen.report, changed));
-  const checked = targets.map((target) => ({ target, why: gone ?? action.unavailable(target, seen) }));
+  const checked = targets.map((target) => ({ target, why: blockReason ?? action.unavailable(target, seen) }));
   const available = checked.filter(({ why }) => why === null).map(({ target }) => target);
   const without = checked.flatMap(({ target, why }) => (why === null ? [] : [{ target, why }]));
   return available.length === 0
@@ -105,11 +105,5 @@ export function listActionTargetPairs(
 }
 
 /** Returns the offers that match the typed text, best first. Empty text returns all offers in their original order. */
-export function filterOffers(offers: readonly ActionOffer[], typed: string): readonly ActionOffer[] {
-  if (typed === '') return offers;
-  return offers
-    .map((offer) => ({ offer, score: fuzzyScore(typed, `${offer.action.label} ${offer.action.scope}`) }))
-    .filter((entry): entry is { offer: ActionOffer; score: number } => entry.score !== null)
-    .sort((a, b) => b.score - a.score)
-    .map(({ offer }) => offer);
-}
+export const filterOffers = (offers: readonly ActionOffer[], typed: string): readonly ActionOffer[] =>
+  typed === '' ? offers : fuzzySearch(typed, offers, ({ action }) => `${action.label} ${action.scope}`);

@@ -15,32 +15,19 @@ export function progressPanel(
 ): Panel {
   const progress = model.actions?.progress ?? null;
   if (progress === null) {
-    return panelOf({ title: [span('no action runs', 'faint')], text: [], top: 0, foot: [] }, model, room);
+    return panelOf({ title: [span('no action is running', 'faint')], text: [], top: 0, foot: [] }, model, room);
   }
   const columns = model.columns - 4;
   const text = progress.steps.flatMap((step) => stepLines(step, progress.startedAt, columns));
-  return panelOf(
-    {
-      title: actionTitleOf(progress.action.label, progress.targets),
-      text,
-      top: layer.top,
-      foot: footerOf(progress, model.now, columns),
-    },
-    model,
-    // Use about half the height, so that the action's effect stays visible above the panel.
-    Math.max(8, Math.ceil(room / 2)),
-  );
+  const title = actionTitleOf(progress.action.label, progress.targets);
+  // Use about half the height, so that the action's effect stays visible above the panel.
+  const height = Math.max(8, Math.ceil(room / 2));
+  return panelOf({ title, text, top: layer.top, foot: footerOf(progress, model.now, columns) }, model, height);
 }
 
-function stepLines(
-  { at, text }: ActionProgress['steps'][number],
-  since: number,
-  columns: number,
-): readonly PanelLine[] {
-  const time = `+${((at - since) / 1000).toFixed(1)} s`;
-  return hangingIndentSpans([span(`${padToWidth(time, 8, 'right')}  `, 'faint')], text, columns).map((spans) => ({
-    spans,
-  }));
+function stepLines({ at, text }: ActionProgress['steps'][number], since: number, columns: number): PanelLine[] {
+  const time = padToWidth(`+${((at - since) / 1000).toFixed(1)} s`, 8, 'right');
+  return hangingIndentSpans([span(`${time}  `, 'faint')], text, columns).map((spans) => ({ spans }));
 }
 
 function footerOf(progress: ActionProgress, now: number, columns: number): readonly PanelLine[] {
@@ -49,9 +36,9 @@ function footerOf(progress: ActionProgress, now: number, columns: number): reado
   const took = endedAt === null ? `${Math.floor(elapsedMs / 1000)} s` : duration(elapsedMs);
   switch (stage) {
     case 'running':
-      return [{ spans: [span(`runs for ${took}`, 'strong'), span(': Esc leaves it running', 'faint')] }];
+      return [{ spans: [span(`running for ${took}`, 'strong'), span('; continues if you press Esc', 'faint')] }];
     case 'stopping':
-      return [{ spans: [span(`stops at the next safe point, ${took} so far`, 'strong')] }];
+      return [{ spans: [span(`stopping at the next safe point (running for ${took})`, 'strong')] }];
     case 'done':
       return markedPanelLines([span('✔', 'good')], `Done after ${took}: ${result ?? ''}`, columns);
     case 'failed':

@@ -14,7 +14,7 @@ export type ActionLayer =
     }
   /** Prompts for input that the action needs before it can be previewed. */
   | {
-      readonly kind: 'action-ask';
+      readonly kind: 'action-input';
       readonly action: Action;
       readonly targets: readonly Target[];
       readonly typed: string;
@@ -53,7 +53,7 @@ export type ActionDialog = {
 /** The member or container that a row represents. */
 export type RowSubject = Target;
 
-/** One entry in the action menu. */
+/** An action menu entry. */
 export type ActionOffer = {
   readonly action: Action;
   /** The targets for which the action is available, or all selected targets if it is available for none. */

@@ -1,6 +1,6 @@
 import { bytes, list, plural } from '../../base/format.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, truncateEnd, wrap } from '../../text/text.ts';
 import { type Menu, menuOf } from '../frame/menu.ts';
 import type { ScreenModel } from '../frame/screen.ts';
@@ -22,36 +22,24 @@ export function offersIn(layer: MenuLayer, { actions, view }: ScreenModel): read
 /** Renders the action menu, grouped by scope. Unavailable actions show the reason. */
 export function actionsMenu(layer: MenuLayer, offers: readonly ActionOffer[], model: ScreenModel, room: number): Menu {
   const inner = model.columns - 4;
-  const roomy = model.rows >= 20 || offers.length + 2 + detailLineCount <= room;
-  const selectedDetails = roomy ? detailLines(offers[layer.index], inner) : [];
+  const hasRoom = model.rows >= 20 || offers.length + 2 + detailLineCount <= room;
+  const selectedDetails = hasRoom ? detailLines(offers[layer.index], inner) : [];
   const name = Math.min(24, Math.max(12, ...offers.map(({ action }) => nameOf(action).length)));
   const rows = offers.map((offer, index): [Spans, Spans] => {
     const group = groupOf(offer);
     const repeated = index > 0 && groupOf(offers[index - 1] ?? offer) === group;
-    const { does } = offer.action;
     const end = badgeOf(offer, model);
     const before: Spans = [
       span(padToWidth(repeated ? '' : group, 11), 'faint'),
       span(`${padToWidth(sanitizeText(nameOf(offer.action)), name)}  `, offer.why === null ? 'plain' : 'faint'),
     ];
     const summary = profileSummary(offer, model);
-    const sentence = summary ?? does;
-    const after = truncateEnd(
-      sanitizeText(
-        offer.why === null || (summary !== null && isRunningProfile(offer, model)) ? sentence : `not now: ${offer.why}`,
-      ),
-      inner - spansWidth([...before, ...end]) - 1,
-    );
-    return [[...before, span(after, 'faint')], end];
+    const isDescribed = offer.why === null || (summary !== null && isRunningProfile(offer, model));
+    const description = sanitizeText(isDescribed ? (summary ?? offer.action.does) : `unavailable: ${offer.why}`);
+    return [[...before, span(truncateEnd(description, inner - spansWidth([...before, ...end]) - 1), 'faint')], end];
   });
-  const menu = menuOf(
-    titleOf(layer, model),
-    rows,
-    layer.index,
-    model,
-    room - selectedDetails.length - (layer.note === null ? 0 : 1),
-    'no action matches',
-  );
+  const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
+  const menu = menuOf(titleOf(layer, model), rows, layer.index, model, menuLines, 'no action matches');
   const note =
     layer.note === null ? [] : [`  ${paintLine([span(sanitizeText(layer.note), 'faint')], inner, model.theme)}  `];
   const details = selectedDetails.map((text) => `  ${model.theme.paint.faint(padToWidth(text, inner))}  `);
@@ -67,8 +55,8 @@ function detailLines(offer: ActionOffer | undefined, columns: number): readonly 
       ? ''
       : [
           offer.action.does,
-          offer.why === null ? '' : `Not now: ${offer.why}.`,
-          ...offer.without.map(({ target, why }) => `Not ${target.name}: ${why}.`),
+          offer.why === null ? '' : `Unavailable: ${offer.why}.`,
+          ...offer.without.map(({ target, why }) => `Skips ${target.name}: ${why}.`),
         ].join(' ');
   const lines = wrap(sanitizeText(text, 1_000).trim(), columns);
   return Array.from({ length: detailLineCount }, (_, index) => lines[index] ?? '');
@@ -89,14 +77,14 @@ function profileSummary({ action }: ActionOffer, { view }: ScreenModel): string 
   const missing = services.filter((name) => !running.some(({ service }) => service === name)).length;
   const used = running.reduce((sum, row) => sum + (row.memoryBytes ?? 0), 0);
   const amount = plural(services.length, 'container');
-  if (missing === 0) return `${amount}, ${bytes(used)} as they run now`;
-  return `${amount}, ${missing === services.length ? 'all' : `${missing} of them`} to be started`;
+  if (missing === 0) return `${amount}, using ${bytes(used)}`;
+  return `${amount}, ${missing === services.length ? 'all' : missing} to start`;
 }
 
 /** The badge at the end of an entry, which marks the running profile or a destructive action. */
 function badgeOf(offer: ActionOffer, model: ScreenModel): Spans {
-  if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' runs now')];
-  return offer.action.danger === 'destroys' ? [span('destroys', 'strong')] : [];
+  if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' active')];
+  return offer.action.danger === 'destroys' ? [span('destructive', 'strong')] : [];
 }
 
 const isRunningProfile = ({ action }: ActionOffer, { view }: ScreenModel): boolean =>
@@ -110,12 +98,6 @@ function titleOf({ of, subjects, filter }: MenuLayer, { view }: ScreenModel): Sp
   const stack = view?.report.stack ?? '';
   const names = subjects.map(({ name }) => name);
   const subjectLabel = names.length > 1 ? `${names.length} marked: ${list(names)}` : (names[0] ?? stack);
-  return [
-    span(of === 'profiles' ? 'Profiles' : 'Actions', 'strong'),
-    span(' ── ', 'faint'),
-    span(sanitizeText(of === 'profiles' ? stack : subjectLabel)),
-    span('  : ', 'strong'),
-    span(sanitizeText(filter)),
-    span('▏'),
-  ];
+  const title = of === 'profiles' ? titleSpans('Profiles', stack) : titleSpans('Actions', subjectLabel);
+  return [...title, span('  : ', 'strong'), span(sanitizeText(filter)), span('▏')];
 }

@@ -2,14 +2,13 @@ import { useEffect } from 'react';
 import { toProblem } from '../../base/errors.ts';
 import { list } from '../../base/format.ts';
 import type { Intent } from '../../keys/types.ts';
-import type { MonitorStore, StackView } from '../../monitor/types.ts';
 import { refusedPreview } from '../../systems/kit/preview.ts';
-import type { ActionController, StackState } from '../../systems/kit/types.ts';
+import type { ActionController } from '../../systems/kit/types.ts';
 import { withNote } from '../connections/state-connections.ts';
 import { subjectsOf } from '../detail/subject.ts';
 import { drillBusyReason } from '../drills/state-drills.ts';
-import type { Feature } from '../feature.ts';
-import { type Layer, moveRowSelection, replaceTop, type ScreenLayout, type UiState } from '../layers.ts';
+import type { Feature, FeatureContext } from '../feature.ts';
+import { type Layer, moveRowSelection, replaceTop, type UiState } from '../layers.ts';
 import { engineUnavailableReason, offerOf } from './action-offers.ts';
 import type { ActionDialog, ActionOffer } from './action-types.ts';
 import {
@@ -54,103 +53,87 @@ export const actionsFeature: Feature = {
   },
   scopes: {
     actions: () => ['text', 'dialog', 'global'],
-    'action-ask': () => ['text', 'dialog', 'global'],
+    'action-input': () => ['text', 'dialog', 'global'],
     action: (layer) =>
       needsTypedConfirmation(layer) ? ['text', 'dialog', 'list', 'global'] : ['dialog', 'list', 'global'],
     'action-progress': () => ['dialog', 'list', 'global'],
   },
-  hands: ({ means: { actions, drills }, monitor: { store }, redraw, ...screen }) => {
-    const { view, state, change, shown } = screen;
-    const effects = actionEffects({ actions, view, store, state, change, busy: () => drillBusyReason(drills) });
+  hands: (context) => {
+    const { actions } = context.means;
+    if (actions === null) return {};
+    const { perform, follow, reopenIfStackChanged } = actionEffects(actions, context);
     return {
-      perform: (intent) => effects.perform(intent, shown()),
-      follow: effects.follow,
+      perform,
+      follow,
       // Redraw on every step. The elapsed time updates with the regular screen refresh.
-      begin: () => actions?.progress.subscribe(redraw),
-      useFrame: () => useEffect(effects.settle),
+      begin: () => actions.progress.subscribe(context.redraw),
+      useFrame: () => useEffect(reopenIfStackChanged),
     };
   },
 };
 
-type ActionEffectsDependencies = {
-  readonly actions: ActionController | null;
-  /** The state currently shown on the screen. */
-  readonly view: () => StackView | null;
-  /** The latest stack state, even if the screen shows an older one. */
-  readonly store: Pick<MonitorStore, 'get'>;
-  readonly state: () => UiState;
-  readonly change: (next: UiState) => void;
-  /** Returns a message if changes are blocked because a drill is running; otherwise null. */
-  readonly busy: () => string | null;
-};
-
 /** Performs the side effects of the action keys. Pure UI state changes are left to the reducer. */
-function actionEffects({ actions, view, store, state, change, busy }: ActionEffectsDependencies) {
-  const follow = (availableActions: ActionController, before: UiState, after: UiState): void => {
-    const watched = ({ layers }: UiState) => layers.some(({ kind }) => kind === 'action-progress');
-    // Closing the progress panel of a finished action dismisses its result.
-    if (watched(before) && !watched(after) && actionStage(availableActions.progress.get()) === 'ended')
-      availableActions.dismiss();
+function actionEffects(actions: ActionController, { means, monitor, view, state, change, shown }: FeatureContext) {
+  const { store } = monitor;
+  const busy = () => drillBusyReason(means.drills);
+
+  /** Dismisses a finished action when its panel closes, and loads the profiles when they are about to be shown. */
+  const follow = (before: UiState, after: UiState): void => {
+    const showsProgress = ({ layers }: UiState) => layers.some(({ kind }) => kind === 'action-progress');
+    if (showsProgress(before) && !showsProgress(after) && actionStage(actions.progress.get()) === 'ended')
+      actions.dismiss();
     const [from, to] = [before.layers.at(-1), after.layers.at(-1)];
     const menu = to?.kind === 'actions' && to.of === 'profiles';
     // The profile menu always reloads; the palette loads only once. On failure the other entries remain.
-    if (from?.kind !== to?.kind && (menu || (to?.kind === 'palette' && !hasProfiles(availableActions)))) {
-      availableActions.refresh().then(
+    if (from?.kind !== to?.kind && (menu || (to?.kind === 'palette' && !hasProfiles(actions)))) {
+      actions.refresh().then(
         () => change(withProfilesLoaded(state(), null)),
         (error: unknown) => change(withProfilesLoaded(state(), toProblem(error).message)),
       );
     }
   };
   /** Loads the action's preview and puts it into the dialog if that is still open. */
-  const loadPreview = (availableActions: ActionController, subject: DialogSubject): void => {
+  const loadPreview = (subject: DialogSubject): void => {
     const seen = store.get();
     const pendingPreview =
       seen === null
-        ? Promise.resolve(refusedPreview('the stack is not seen now'))
-        : availableActions
+        ? Promise.resolve(refusedPreview('the stack state is unknown'))
+        : actions
             .preview(subject.action, subject.targets, subject.input, seen)
             .catch((error: unknown) => refusedPreview(toProblem(error).message));
     void pendingPreview.then((preview) => change(withDialog(state(), subject, { preview })));
   };
 
-  const openDialog = (availableActions: ActionController, subject: DialogSubject): void => {
-    const why = runningActionReason(availableActions) ?? busy();
+  const openDialog = (subject: DialogSubject): void => {
+    const why = runningActionReason(actions) ?? busy();
     change(openActionDialog(state(), subject, why === null ? null : refusedPreview(why)));
-    if (why === null) loadPreview(availableActions, subject);
+    if (why === null) loadPreview(subject);
   };
 
-  const open = (
-    availableActions: ActionController,
-    { action, targets, why, without }: ActionOffer,
-    input = '',
-  ): void => {
-    const left = without.map(({ target, why: reason }) => `Not ${target.name}: ${reason}.`);
+  const open = ({ action, targets, why, without }: ActionOffer, input = ''): void => {
+    const left = without.map(({ target, why: reason }) => `Skips ${target.name}: ${reason}.`);
     const subject = { action, targets: [...targets], input, left };
     if (why !== null) change(openActionDialog(state(), subject, refusedPreview(why)));
     else if (action.ask !== null && input === '') change(openActionPrompt(state(), action, targets));
-    else openDialog(availableActions, subject);
+    else openDialog(subject);
   };
 
   /** Opens the first listed action that is available for the subjects, or else shows why the first one is unavailable. */
-  const act = (
-    availableActions: ActionController,
-    intent: Extract<Intent, { ui: 'act' }>,
-    shown: ScreenLayout,
-  ): void => {
-    const seen: StackState | null = store.get();
+  const act = (intent: Extract<Intent, { ui: 'act' }>): void => {
+    const seen = store.get();
     if (seen === null) return;
-    const subjects = intent.on ?? subjectsOf(state(), shown, view());
+    const subjects = intent.on ?? subjectsOf(state(), shown(), view());
     const offers = intent.actions.flatMap((id) => {
-      const action = availableActions.list().find((one) => one.id === id);
+      const action = actions.list().find((one) => one.id === id);
       return action === undefined ? [] : (offerOf(action, subjects, seen) ?? []);
     });
     const offer = offers.find(({ why }) => why === null) ?? offers[0];
-    if (offer !== undefined) open(availableActions, offer, intent.input);
-    else if (subjects.length === 0) change(withNote(state(), 'nothing is selected that this could be done to'));
-    else change(withNote(state(), `this cannot be done to ${list(subjects.map(({ name }) => name))}`));
+    if (offer !== undefined) open(offer, intent.input);
+    else if (subjects.length === 0) change(withNote(state(), 'select a member or container first'));
+    else change(withNote(state(), `this action does not apply to ${list(subjects.map(({ name }) => name))}`));
   };
 
-  const confirm = (availableActions: ActionController, top: ActionDialog): void => {
+  const confirm = (top: ActionDialog): void => {
     const next = submitActionDialog(state(), top);
     if (next.choice === null || top.preview === null) {
       change(next.state);
@@ -164,66 +147,61 @@ function actionEffects({ actions, view, store, state, change, busy }: ActionEffe
     }
     try {
       const { action, targets, input, preview } = top;
-      availableActions.start(action, { targets, input, choice: next.choice, preview });
+      actions.start(action, { targets, input, choice: next.choice, preview });
       change(showActionProgress(state(), top));
     } catch (error) {
       change(withDialog(state(), top, { trouble: toProblem(error).message }));
     }
   };
 
-  const accept = (availableActions: ActionController, shown: ScreenLayout): boolean => {
+  const accept = (): boolean => {
     const top = state().layers.at(-1);
     if (top?.kind === 'actions') {
-      const offer = shown.offers[top.index];
-      if (offer !== undefined) open(availableActions, offer);
-    } else if (top?.kind === 'action-ask') {
+      const offer = shown().offers[top.index];
+      if (offer !== undefined) open(offer);
+    } else if (top?.kind === 'action-input') {
       const input = top.typed.trim();
       const { action, targets } = top;
-      if (input === '') change(replaceTop(state(), { ...top, trouble: 'nothing was typed' }));
-      else openDialog(availableActions, { action, targets: [...targets], input, left: [] });
-    } else if (top?.kind === 'action') confirm(availableActions, top);
+      if (input === '') change(replaceTop(state(), { ...top, trouble: 'a value is required' }));
+      else openDialog({ action, targets: [...targets], input, left: [] });
+    } else if (top?.kind === 'action') confirm(top);
     else return false;
     return true;
   };
 
   return {
-    /** Returns true if the intent was handled. */
-    perform(intent: Intent, shown: ScreenLayout): boolean {
-      if (actions === null) return false;
+    perform(intent: Intent): boolean {
       switch (intent.ui) {
         case 'actions':
         case 'profiles': {
           const of = intent.ui === 'actions' ? 'selection' : 'profiles';
-          const subjects = of === 'selection' ? subjectsOf(state(), shown, view()) : [];
+          const subjects = of === 'selection' ? subjectsOf(state(), shown(), view()) : [];
           const note = of === 'profiles' && !hasProfiles(actions) ? loadingProfilesText : null;
           change(openActionMenu(state(), of, subjects, actionStage(actions.progress.get()), note));
           return true;
         }
         case 'act':
-          act(actions, intent, shown);
+          act(intent);
           return true;
         case 'action-stop':
           // The outcome is reported through the action's progress.
           actions.stop().catch(() => {});
           return true;
         case 'accept':
-          return accept(actions, shown);
+          return accept();
         default:
           return false;
       }
     },
     /** Runs after each frame: reopens the confirmation dialog if the action did not start because the stack had changed. */
-    settle(): void {
-      const fresh = actions?.progress.get()?.fresh;
+    reopenIfStackChanged(): void {
+      const fresh = actions.progress.get()?.fresh;
       if (fresh === undefined || !state().layers.some((layer) => layer.kind === 'action-progress' && layer.from))
         return;
       change(reopenActionDialog(state(), fresh));
-      actions?.dismiss();
+      actions.dismiss();
     },
-    /** Runs after the layers change: dismisses a closed result, and loads the profiles when they are about to be shown. */
-    follow(before: UiState, after: UiState): void {
-      if (actions !== null) follow(actions, before, after);
-    },
+    follow,
   };
 }
 

@@ -12,7 +12,7 @@ export function runningActionReason(actions: Pick<ActionController, 'progress'> 
   const progress = actions?.progress.get() ?? null;
   return progress === null || actionStage(progress) !== 'running'
     ? null
-    : `"${progress.action.label}" runs: x shows it, and S there stops it`;
+    : `the action "${progress.action.label}" is still running; press x to show it, then S to stop it`;
 }
 
 /** The message to print after exit about an action that was stopped because the user quit; null if there is no action. */
@@ -20,7 +20,7 @@ export function actionExitMessage(actions: Pick<ActionController, 'progress'> | 
   const progress = actions?.progress.get() ?? null;
   if (progress === null) return null;
   const { action, endedAt, result } = progress;
-  if (endedAt === null) return `${action.label} was ended halfway: \`paws-top status\` says how the stack is`;
+  if (endedAt === null) return `${action.label} was interrupted; run \`paws-top status\` to check the stack`;
   return `${action.label}: ${result ?? 'done'}`;
 }
 
@@ -30,7 +30,7 @@ const overRows: ReadonlySet<Layer['kind'] | undefined> = new Set([undefined, 'de
 /** Whether the keys that act on a row currently have a row to act on. */
 export const isOverRows = ({ actions, layers }: UiState): boolean => actions && overRows.has(layers.at(-1)?.kind);
 
-const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-ask', 'action', 'action-progress'];
+const actionLayerKinds: readonly Layer['kind'][] = ['actions', 'action-input', 'action', 'action-progress'];
 
 /** Closes all action layers, so that they do not stack up. */
 const closeActionLayers = (state: UiState): UiState => ({
@@ -60,7 +60,7 @@ export function openActionMenu(
 }
 
 /** The menu stays empty while this is shown: profiles come first, so an early Enter would pick the wrong entry. */
-export const loadingProfilesText = 'reading the profiles of the compose file …';
+export const loadingProfilesText = 'loading the profiles from the Compose file …';
 
 /** Records that loading the profiles has finished, with the error message if it failed. */
 export const withProfilesLoaded = (state: UiState, errorMessage: string | null): UiState => ({
@@ -68,9 +68,8 @@ export const withProfilesLoaded = (state: UiState, errorMessage: string | null):
   layers: state.layers.map((layer) => (layer.kind === 'actions' ? { ...layer, note: errorMessage } : layer)),
 });
 
-/** Opens the prompt for an action's input. */
 export const openActionPrompt = (state: UiState, action: Action, targets: readonly Target[]): UiState =>
-  toggleLayer(state, { kind: 'action-ask', action, targets, typed: action.ask?.initial ?? '', trouble: null });
+  toggleLayer(state, { kind: 'action-input', action, targets, typed: action.ask?.initial ?? '', trouble: null });
 
 /** Opens an action's confirmation dialog. `preview` is null while the preview is loading. */
 export const openActionDialog = (
@@ -111,10 +110,7 @@ export function submitActionDialog(state: UiState, dialog: ActionDialog): { stat
   if (choice.id === cancelChoice.id) return { state: closeTop(state), choice: null };
   const wanted = confirmationText(dialog);
   if (needsTypedConfirmation(dialog) && typed.trim() !== wanted) {
-    return {
-      state: withDialog(state, dialog, { trouble: `that is not ${wanted}; nothing was started` }),
-      choice: null,
-    };
+    return { state: withDialog(state, dialog, { trouble: `does not match "${wanted}"` }), choice: null };
   }
   return { state, choice: choice.id };
 }
@@ -134,7 +130,7 @@ export const reopenActionDialog = (state: UiState, fresh: ActionPreview): UiStat
       : layer,
   ),
 });
-const stackChangedText = 'Things have moved since you looked, so nothing was started; above is what would happen now.';
+const stackChangedText = 'The stack has changed, so the action was not started. Review the updated preview above.';
 
 /** Moves the selection or scrolls in an action dialog or progress panel. Returns null for any other layer. */
 export function moveInActionLayer(state: UiState, by: number, shown: ScreenLayout): UiState | null {

@@ -9,7 +9,6 @@ export const markSign = '*';
 /** Keys of the focused pane's marked rows, in the order in which they were marked. */
 export const marksOf = (state: UiState): readonly string[] => state.marks[state.pane] ?? [];
 
-/** Toggles the mark on the selected row. */
 export function toggleRowMark(state: UiState, shown: ScreenLayout): UiState {
   const key = selectedKey(state, shown.keys);
   if (key === undefined) return state;
@@ -17,7 +16,6 @@ export function toggleRowMark(state: UiState, shown: ScreenLayout): UiState {
   return withMarks(state, before.includes(key) ? before.filter((one) => one !== key) : [...before, key]);
 }
 
-/** Clears all marks in the focused pane. */
 export const clearRowMarks = (state: UiState): UiState => withMarks(state, []);
 
 const withMarks = (state: UiState, keys: readonly string[]): UiState => ({

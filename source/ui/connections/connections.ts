@@ -28,7 +28,7 @@ export function connectionsMenu(layer: Layer, model: ScreenModel, room: number):
       : chosen === undefined
         ? []
         : [
-            ...hangingIndentSpans([], `For ${chosen.clients.join(', ')}:`, inner, 'faint'),
+            ...hangingIndentSpans([], `Works with ${chosen.clients.join(', ')}:`, inner, 'faint'),
             ...hardWrap(chosen.shown, inner),
             ...(chosen.note === null ? [] : hangingIndentSpans([], chosen.note, inner, 'faint')),
           ];
@@ -38,12 +38,8 @@ export function connectionsMenu(layer: Layer, model: ScreenModel, room: number):
     details.length <= maxDetailLines
       ? details
       : [...details.slice(0, maxDetailLines - 1), withEllipsis(details[maxDetailLines - 1] ?? [], inner)];
-  const title = [
-    span('Connection strings', 'strong'),
-    span(' ── ', 'faint'),
-    span('Enter copies it, password included', 'faint'),
-  ];
-  const empty = layer.looking ? 'looking …' : 'there is nothing here to connect to';
+  const title = [span('Connection strings', 'strong'), span(' ── Enter copies, with the password', 'faint')];
+  const empty = layer.looking ? 'loading …' : 'this stack has no database to connect to';
   const menu = menuOf(title, rows, layer.index, model, room - below.length - (below.length > 0 ? 1 : 0), empty);
   const rule = `  ${theme.paint.faint('─'.repeat(inner))}  `;
   const lines = below.map((line) => `  ${paintLine(line, inner, theme)}  `);

@@ -1,6 +1,4 @@
 import { toProblem } from '../../base/errors.ts';
-import type { Intent } from '../../keys/types.ts';
-import type { StackView } from '../../monitor/types.ts';
 import type {
   ConnectionString,
   Connections,
@@ -11,8 +9,8 @@ import type {
 import type { Target } from '../../systems/kit/types.ts';
 import { isOverRows } from '../actions/state-actions.ts';
 import { selectedRowOf, selectedSubject } from '../detail/subject.ts';
-import type { Feature } from '../feature.ts';
-import { type ScreenLayout, toggleLayer, type UiState } from '../layers.ts';
+import type { Feature, FeatureContext, FeatureEffects } from '../feature.ts';
+import { toggleLayer, type UiState } from '../layers.ts';
 import { setClipboard } from '../logs/log-clipboard.ts';
 import { withConnectionsLoaded, withCopyResult, withNote, withoutNote } from './state-connections.ts';
 import type { TerminalSession } from './terminal-handover.ts';
@@ -30,27 +28,13 @@ export const connectionsFeature: Feature = {
   scopes: {
     connections: () => ['dialog', 'list', 'global'],
   },
-  hands: ({ means: { consoles, connections }, ...screen }) => {
-    const { perform } = consoleEffects({ consoles, connections, ...screen });
-    return { perform: (intent) => perform(intent, screen.shown()) };
-  },
-};
-
-type ConsoleEffectsContext = {
-  readonly consoles: Consoles | null;
-  readonly connections: Connections | null;
-  readonly view: () => StackView | null;
-  readonly state: () => UiState;
-  readonly change: (next: UiState) => void;
-  readonly write: (sequence: string) => void;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /** Hands the terminal over while `during` runs, then redraws the whole screen. */
-  readonly lend: (during: (turn: TerminalSession) => Promise<void>) => Promise<void>;
+  hands: consoleEffects,
 };
 
 /** Side effects of the console and connection string keys. */
-function consoleEffects(context: ConsoleEffectsContext) {
-  const { consoles, connections, view, state, change, write, env, lend } = context;
+function consoleEffects(context: FeatureContext): FeatureEffects {
+  const { means, view, state, change, shown, write, env, lend } = context;
+  const { consoles, connections } = means;
 
   /** True while a console is opening or open. */
   let busy = false;
@@ -65,9 +49,9 @@ function consoleEffects(context: ConsoleEffectsContext) {
     try {
       const found = await service.find(kind, subject);
       if (focusIdOf(state()) !== focusAtRequest) return; // the user moved on, so keys typed now are not meant for the console
-      await lend(async (turn) => {
-        const said = await runConsoleInTerminal(found, turn);
-        if (said !== null) showNote(said);
+      await lend(async (terminal) => {
+        const message = await runConsoleInTerminal(found, terminal);
+        if (message !== null) showNote(message);
         // The user may request the next console while the screen is still being redrawn.
         busy = false;
       });
@@ -87,21 +71,20 @@ function consoleEffects(context: ConsoleEffectsContext) {
 
   const copy = ({ title, secret, shown }: ConnectionString): void => {
     void setClipboard(secret, env, write);
-    const passwordNote = secret === shown ? '' : ', with its password,';
-    change(withCopyResult(state(), `copied ${title}${passwordNote} to the terminal's clipboard`));
+    const passwordNote = secret === shown ? '' : ', including the password,';
+    change(withCopyResult(state(), `copied ${title}${passwordNote} to the clipboard`));
   };
 
   return {
-    /** Returns true if the intent was handled. */
-    perform(intent: Intent, shown: ScreenLayout): boolean {
+    perform(intent) {
       const top = state().layers.at(-1);
       if (intent.ui === 'console') {
         if (consoles === null) return false;
         // A console opens on the selected row only; marked rows are ignored.
-        const subject = selectedSubject(state(), shown, view());
-        const fromContainers = selectedRowOf(state(), shown)?.pane === 'containers' && top?.kind !== 'log';
+        const subject = selectedSubject(state(), shown(), view());
+        const fromContainers = selectedRowOf(state(), shown())?.pane === 'containers' && top?.kind !== 'log';
         const kind = intent.of === 'client' && fromContainers ? 'cluster' : intent.of;
-        if (subject === null) change(withNote(state(), 'nothing is selected that a console could be opened in'));
+        if (subject === null) change(withNote(state(), 'select a member or container to open a console'));
         else void open(consoles, kind, subject);
         return true;
       }
@@ -126,10 +109,10 @@ async function runConsoleInTerminal(
   { title, leave, run }: FoundConsole,
   { signal, print, entered }: TerminalSession,
 ): Promise<string | null> {
-  print(`\n${title}${leave === '' ? '' : `; ${leave} returns to paws-top`}\n`);
+  print(`\n${title}${leave === '' ? '' : `; use ${leave} to return to paws-top`}\n`);
   const { said, unread } = await run(signal);
   if (unread && !signal.aborted) {
-    print(`\n${said === null ? '' : `${said}. `}Enter returns to paws-top `);
+    print(`\n${said === null ? '' : `${said}. `}Press Enter to return to paws-top `);
     await entered();
   }
   return said;

@@ -68,17 +68,8 @@ export const uiTerminalModes = (mouse: boolean): string => `${mouse ? '\x1b[?100
  * line-drawing characters, colour and cursor style.
  */
 const resetSequence = [
-  ...[
-    '\x1b7',
-    '\x1b[r',
-    '\x1b8',
-    '\x1b[>4m',
-    '\x1b[?1l',
-    '\x1b>',
-    disableMouseAndFocusReports,
-    '\x1b[?2004l',
-    '\x1b[?2026l',
-  ],
+  ...['\x1b7', '\x1b[r', '\x1b8', '\x1b[>4m', '\x1b[?1l', '\x1b>'],
+  ...[disableMouseAndFocusReports, '\x1b[?2004l', '\x1b[?2026l'],
   ...['\x1b[?5l', '\x1b[4l', '\x0f', '\x1b(B', '\x1b[0m', '\x1b[0 q', '\x1b[?25h'],
 ].join('');
 
@@ -96,7 +87,7 @@ const stty: TtySettings = {
 /** Creates an object that hands the terminal over to other programs, one at a time. */
 export function createTerminalHandover(options: Options): TerminalHandover {
   const { stdin, stdout, pace, modes, settings = stty } = options;
-  let session: { readonly abort: AbortController; readonly over: Promise<void>; putRight(): void } | null = null;
+  let session: { readonly abort: AbortController; readonly ended: Promise<void>; restore(): void } | null = null;
   let endEnterWait: (() => void) | null = null;
 
   /** Waits for Enter on a second stream, so that Ink's input stream stays untouched. */
@@ -119,19 +110,19 @@ export function createTerminalHandover(options: Options): TerminalHandover {
 
     async lend(suspend, during) {
       // The previous handover has finished, but Ink may still be redrawing.
-      while (session !== null) await session.over;
+      while (session !== null) await session.ended;
       const abort = new AbortController();
-      const { promise: over, resolve } = Promise.withResolvers<void>();
+      const { promise: ended, resolve } = Promise.withResolvers<void>();
       let saved: string | null = null;
       let isRestored = true;
-      const putRight = (): void => {
+      const restore = (): void => {
         if (isRestored) return;
         isRestored = true;
         if (saved !== null) settings.restore(saved);
         // Ink starts drawing at the beginning of the cursor's line, so move to a new line.
         stdout.write(`${resetSequence}${modes}\r\n`);
       };
-      session = { abort, over, putRight };
+      session = { abort, ended, restore };
       try {
         stdout.write(disableMouseAndFocusReports);
         await pace?.quiet();
@@ -147,7 +138,7 @@ export function createTerminalHandover(options: Options): TerminalHandover {
           try {
             await during({ signal: abort.signal, print: (text) => stdout.write(text), entered });
           } finally {
-            putRight();
+            restore();
           }
         });
       } finally {
@@ -159,14 +150,14 @@ export function createTerminalHandover(options: Options): TerminalHandover {
 
     reclaim() {
       if (session === null) return null;
-      const { abort, over } = session;
+      const { abort, ended } = session;
       abort.abort();
       endEnterWait?.();
-      return Promise.race([over, new Promise<void>((resolve) => setTimeout(resolve, reclaimTimeoutMs))]);
+      return Promise.race([ended, new Promise<void>((resolve) => setTimeout(resolve, reclaimTimeoutMs))]);
     },
 
     seize() {
-      session?.putRight();
+      session?.restore();
     },
 
     interrupted() {

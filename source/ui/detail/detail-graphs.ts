@@ -9,11 +9,7 @@ import { type Spans, span, spansWidth } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 
-const spanNames: Readonly<Record<TimeSpan, string>> = {
-  '10m': '10 minutes',
-  '2h': '2 hours',
-  '24h': '24 hours',
-};
+const spanNames: Readonly<Record<TimeSpan, string>> = { '10m': '10 minutes', '2h': '2 hours', '24h': '24 hours' };
 const spanMs: Readonly<Record<TimeSpan, number>> = { '10m': 600_000, '2h': 7_200_000, '24h': 86_400_000 };
 
 /** For each unit, a compact number formatter and the suffix that follows the number. */
@@ -36,8 +32,8 @@ export function formatMetricValue(value: number | null, unit: MetricUnit): strin
 /** Formats a range such as `0.4 – 12 %`. Returns an empty string if both ends format the same. */
 function rangeOf(lowest: number, highest: number, unit: MetricUnit): string {
   const { number, after } = units[unit];
-  const [low, graphHeight] = [lowest, highest].map((value) => (value === 0 ? '0' : number(value)));
-  return low === graphHeight ? '' : `  ${low} – ${graphHeight}${after}`;
+  const [low, high] = [lowest, highest].map((value) => (value === 0 ? '0' : number(value)));
+  return low === high ? '' : `  ${low} – ${high}${after}`;
 }
 
 /** The member or container whose metrics are graphed. */
@@ -74,19 +70,19 @@ export function graphLines(
     const kind = owner.system ?? 'containers';
     const list: readonly MetricDefinition[] = trackedMetrics[kind];
     const latest = metricValuesOf(view.report, kind, name);
-    return list.flatMap((figure, index) => {
-      if (!filter.matches(`${title} ${figure.label}`)) return [];
-      const graph = view.history.graph(`${figure.key}:${name}`, timeSpan);
+    return list.flatMap((metric, index) => {
+      if (!filter.matches(`${title} ${metric.label}`)) return [];
+      const graph = view.history.graph(`${metric.key}:${name}`, timeSpan);
       const drawn = plot(graph, {
         columns: columns - axisColumns,
         lines: graphHeight,
         spanMs: spanMs[timeSpan],
         braille: area.braille,
-        floor: figure.floor,
-        level: figure.level ?? false,
-        binary: figure.unit === 'bytes' || figure.unit === 'bytes/s',
+        floor: metric.floor,
+        level: metric.level ?? false,
+        binary: metric.unit === 'bytes' || metric.unit === 'bytes/s',
       });
-      return drawn === null ? [] : [{ figure, drawn, value: latest[index] ?? null, to: graph.to }];
+      return drawn === null ? [] : [{ metric, drawn, value: latest[index] ?? null, to: graph.to }];
     });
   });
   const [first] = graphs;
@@ -94,7 +90,7 @@ export function graphLines(
   const rows = Array.from({ length: Math.ceil(graphs.length / graphsPerRow) }, (_, row) =>
     graphs
       .slice(row * graphsPerRow, (row + 1) * graphsPerRow)
-      .map(({ figure, drawn, value }) => oneGraph(figure, drawn, value, columns)),
+      .map(({ metric, drawn, value }) => drawGraph(metric, drawn, value, columns)),
   );
   return [
     [
@@ -110,18 +106,9 @@ export function graphLines(
  * Draws one graph: a heading with name, value and range, then the plot with its y-axis limits on the left. The value
  * comes from the latest response, as in the panes and the fields below; the plot may end a few seconds earlier.
  */
-function oneGraph(
-  { label, unit }: MetricDefinition,
-  drawn: Plot,
-  value: number | null,
-  columns: number,
-): readonly Spans[] {
+function drawGraph({ label, unit }: MetricDefinition, drawn: Plot, value: number | null, columns: number): Spans[] {
   const { rows, scale, lowest, highest } = drawn;
-  const ends = [
-    formatMetricValue(scale.top, unit),
-    ...Array<string>(rows.length - 2).fill(''),
-    formatMetricValue(scale.bottom, unit),
-  ];
+  const ends = [axisLabel(scale.top, unit), ...Array<string>(rows.length - 2).fill(''), axisLabel(scale.bottom, unit)];
   const name = [span(label, 'strong'), span(`  ${formatMetricValue(value, unit)}`)];
   const all = value === null ? [lowest, highest] : [lowest, highest, value];
   const range = span(rangeOf(Math.min(...all), Math.max(...all), unit), 'faint');
@@ -133,6 +120,10 @@ function oneGraph(
     ]),
   ];
 }
+
+/** Formats an axis limit. Long durations are shown in seconds, because `1 500 ms` is wider than the axis. */
+const axisLabel = (value: number, unit: MetricUnit): string =>
+  unit === 'ms' && value >= 1_000 ? `${value / 1_000} s` : formatMetricValue(value, unit);
 
 /** Joins graphs horizontally, padding each to the same width so that they line up in columns. */
 function sideBySide(row: readonly (readonly Spans[])[], columns: number): readonly Spans[] {

@@ -3,12 +3,12 @@ import { ageMs, type Reading } from '../../base/reading.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { MetricKind } from '../../monitor/tracked-metrics.ts';
 import type { StackView } from '../../monitor/types.ts';
-import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
+import type { ProbedMember } from '../../stack/snapshot.ts';
 import { memberOf } from '../../systems/kit/pane.ts';
-import type { System as Listed } from '../../systems/system.ts';
+import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { type Filter, filterFor } from '../../text/filter.ts';
-import { type Spans, span } from '../../text/spans.ts';
+import { type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, widthOf, wrap } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
@@ -52,12 +52,8 @@ export function detailScreen(layer: Detail, model: ScreenModel, body: ScreenArea
     ...graphsOf(graphs),
     ...blocks.flatMap((block) => blockLines(block, filter, width, body.columns - 4)),
   ]);
-  const title = [
-    span(sanitizeText(subject.name), 'strong'),
-    span(' ── ', 'faint'),
-    span(subject.system === null ? paneOf('containers').title : systems[subject.system].title),
-  ];
-  const none = [[span('nothing is known of it', 'faint')]];
+  const title = titleSpans(subject.name, (subject.system ? systems[subject.system] : paneOf('containers')).title);
+  const none = [[span('no details to show', 'faint')]];
   return drawScrollable(title, lines.length === 0 ? none : lines, layer.top, model, body);
 }
 const minLinesForGroupedGraphs = 28;
@@ -74,19 +70,11 @@ function nameWidth(blocks: readonly DetailBlock[], columns: number): number {
   return Math.min(columns >= 100 ? 30 : 22, Math.max(16, ...names));
 }
 
-function blockLines(
-  { title, note, entries }: DetailBlock,
-  filter: Filter,
-  width: number,
-  columns: number,
-): readonly Spans[] {
-  const lines = entries.flatMap((entry) =>
-    isEntry(entry)
-      ? filter.matches(`${title} ${entry.join(' ')}`)
-        ? entryLines(entry, width, columns)
-        : []
-      : tableLines(title, entry, filter, width, columns),
-  );
+function blockLines({ title, note, entries }: DetailBlock, filter: Filter, width: number, columns: number): Spans[] {
+  const lines = entries.flatMap((entry) => {
+    if (!isEntry(entry)) return tableLines(title, entry, filter, width, columns);
+    return filter.matches(`${title} ${entry.join(' ')}`) ? entryLines(entry, width, columns) : [];
+  });
   if (lines.length === 0) return [];
   const heading = [
     span(sanitizeText(title), 'strong'),
@@ -104,13 +92,7 @@ const entryLines = ([name, value]: DetailEntry, width: number, columns: number):
 const maxValueLength = 4_000;
 
 /** Draws a table in aligned columns if it fits. Otherwise each value is preceded by its field name. */
-function tableLines(
-  title: string,
-  table: DetailTable,
-  filter: Filter,
-  width: number,
-  columns: number,
-): readonly Spans[] {
+function tableLines(title: string, table: DetailTable, filter: Filter, width: number, columns: number): Spans[] {
   const rows = table.rows.filter((row) => filter.matches(`${title} ${table.name} ${row.join(' ')}`));
   if (rows.length === 0) return [];
   const cells = rows.map((row) => row.map((value) => sanitizeText(value)));
@@ -120,13 +102,8 @@ function tableLines(
   const needed = widths.reduce((sum, field) => sum + field + 2, 0) - 2;
   const indent = needed <= columns - width - 4 ? width + 4 : 4;
   if (needed > columns - indent) {
-    return rows.flatMap((row, index) =>
-      entryLines(
-        [index === 0 ? table.name : '', `· ${row.map((value, at) => `${table.fields[at]} ${value}`).join(', ')}`],
-        width,
-        columns,
-      ),
-    );
+    const inline = (row: readonly string[]) => row.map((value, at) => `${table.fields[at]} ${value}`).join(', ');
+    return rows.flatMap((row, at) => entryLines([at === 0 ? table.name : '', `· ${inline(row)}`], width, columns));
   }
   const line = (row: readonly string[]) => row.map((value, index) => padToWidth(value, widths[index] ?? 0)).join('  ');
   const name = `  ${sanitizeText(table.name)}`;
@@ -138,10 +115,10 @@ function tableLines(
 }
 
 const routeDescriptions = {
-  published: 'through its published port',
-  address: "at its container's address",
-  ssh: 'by a port that ssh forwards',
-  exec: 'through the engine (exec)',
+  published: 'published port',
+  address: 'container address',
+  ssh: 'SSH port forwarding',
+  exec: 'container engine (exec)',
 } as const;
 
 function memberParts(view: StackView, system: SystemName, name: string, now: number): readonly DetailSection[] {
@@ -149,12 +126,12 @@ function memberParts(view: StackView, system: SystemName, name: string, now: num
   const member = snapshot[system]?.find((row) => row.name === name);
   if (member === undefined) return [];
   const postgres = 'postgres' in member ? member.postgres : null;
-  const { hearsay }: Listed = systems[system];
+  const { hearsay }: System = systems[system];
   const peerEntries = hearsay?.(snapshot, name) ?? [];
   const blocks = [
     { title: 'Member', entries: memberEntries(member) },
-    ...(peerEntries.length === 0 ? [] : [{ title: 'What others say of it', entries: peerEntries }]),
-    ...readingBlocks('What it says', member.reading, system, now),
+    ...(peerEntries.length === 0 ? [] : [{ title: 'Reported by other members', entries: peerEntries }]),
+    ...readingBlocks('Status', member.reading, system, now),
     ...(postgres === null ? [] : readingBlocks('PostgreSQL', postgres, system, now)),
   ];
   return [{ graphs: [{ system, name }], blocks }, ...containerParts(view, member.container, now)];
@@ -163,15 +140,15 @@ function memberParts(view: StackView, system: SystemName, name: string, now: num
 const memberEntries = (member: ProbedMember<unknown>): readonly DetailEntry[] => [
   ['name', member.name],
   ['container', member.container],
-  ['reached', member.via === null ? 'no way to it is known' : routeDescriptions[member.via]],
-  ['known to others as', member.aliases.join(', ') || '–'],
+  ['connected via', member.via === null ? 'no known route' : routeDescriptions[member.via]],
+  ['aliases', member.aliases.join(', ') || '–'],
 ];
 
 /** Builds the blocks for a reading: its status and age, its error if any, and every field of the last response. */
 function readingBlocks(title: string, reading: Reading<object>, kind: MetricKind, now: number): readonly DetailBlock[] {
   const age = ageMs(reading, now);
   const last =
-    age === null ? 'never answered' : `answered ${duration(age)} ago, took ${formatMetricValue(reading.tookMs, 'ms')}`;
+    age === null ? 'never answered' : `answered ${duration(age)} ago in ${formatMetricValue(reading.tookMs, 'ms')}`;
   const [first, ...rest] = blocksFor(title, reading.value ?? {}, { now, kind, note: `${reading.status} · ${last}` });
   const { problem } = reading;
   const problemEntries: DetailEntry[] =
@@ -184,14 +161,12 @@ function readingBlocks(title: string, reading: Reading<object>, kind: MetricKind
 }
 
 function containerParts({ snapshot }: StackView, key: string, now: number): readonly DetailSection[] {
-  const container: Snapshot['containers'][number] | undefined = snapshot.containers.find(
-    (row) => containerKeyOf(row) === key,
-  );
+  const container = snapshot.containers.find((row) => containerKeyOf(row) === key);
   if (container === undefined) return [];
   const { usage, id, ...facts } = container;
   const blocks = [
     ...blocksFor('Container', { ...facts, id }, { now, kind: 'containers' }),
-    ...readingBlocks('What it uses', usage, 'containers', now),
+    ...readingBlocks('Resource usage', usage, 'containers', now),
   ];
   return [{ graphs: [{ system: null, container }], blocks }];
 }

@@ -1,5 +1,6 @@
 import { age, count, elapsed, none, roleName } from '../../base/format.ts';
 import type { MetricKind } from '../../monitor/tracked-metrics.ts';
+import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import { formatMetricValue } from './detail-graphs.ts';
 import { describeField, type FieldUnit } from './fields.ts';
 
@@ -105,9 +106,5 @@ const lsn = (value: number): string =>
 
 /** Formats a local time, including the date unless it is today: `2026-01-15 21:02:08`. */
 function dateAndTime(at: number, now: number): string {
-  const date = new Date(at);
-  const two = (value: number) => String(value).padStart(2, '0');
-  const day = `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
-  return date.toDateString() === new Date(now).toDateString() ? time : `${day} ${time}`;
+  return formatDate(at) === formatDate(now) ? formatTimeOfDay(at) : `${formatDate(at)} ${formatTimeOfDay(at)}`;
 }

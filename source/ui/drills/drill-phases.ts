@@ -11,7 +11,7 @@ import type {
 } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
-import { type Column, createTableSection } from '../../text/table.ts';
+import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { formatTimer } from './drill-text.ts';
 
 /** The measurements of one system in a running or finished drill. */
@@ -44,44 +44,17 @@ function phaseCell({ phases, elapsedMs, over }: DrillSystemRow, phase: Phase): T
   return ticks ? span(`${formatTimer(elapsedMs)}…`, 'strong') : span('·', 'faint');
 }
 
-const phaseColumn = (phase: Phase, title: string, keep: number): Column<DrillSystemRow> => ({
-  id: phase,
-  title,
-  kind: 'figure',
-  width: 9,
-  keep,
-  cell: (row) => phaseCell(row, phase),
-});
+const phaseColumn = (phase: Phase, title: string, keep: number): Column<DrillSystemRow> =>
+  rightAlignedColumn(phase, title, 9, keep, { cell: (row) => phaseCell(row, phase) });
 
 const phaseTableColumns: readonly Column<DrillSystemRow>[] = [
-  {
-    id: 'system',
-    title: 'AFTER',
-    kind: 'identity',
-    width: 8,
-    keep: 9,
-    cell: ({ system }) => span(systemTitle(system), 'strong'),
-  },
+  leftAlignedColumn('system', 'SYSTEM', 8, 9, { cell: ({ system }) => span(systemTitle(system), 'strong') }),
   phaseColumn('detectedMs', 'DETECTED', 5),
   phaseColumn('electedMs', 'ELECTED', 6),
   phaseColumn('writableMs', 'WRITABLE', 8),
   phaseColumn('redundantMs', 'REDUNDANT', 4),
-  {
-    id: 'predicted',
-    title: 'PREDICTED',
-    kind: 'figure',
-    width: 12,
-    keep: 7,
-    cell: ({ predicted }) => (predicted === undefined ? '–' : range(predicted)),
-  },
-  {
-    id: 'target',
-    title: 'TARGET',
-    kind: 'figure',
-    width: 6,
-    keep: 3,
-    cell: ({ targetMs }) => formatTimeLimit(targetMs),
-  },
+  rightAlignedColumn('predicted', 'PREDICTED', 12, 7, { cell: (row) => (row.predicted ? range(row.predicted) : '–') }),
+  rightAlignedColumn('target', 'TARGET', 6, 3, { cell: ({ targetMs }) => formatTimeLimit(targetMs) }),
 ];
 
 const noPhasesReached: Phases = { detectedMs: null, electedMs: null, writableMs: null, redundantMs: null };
@@ -108,19 +81,12 @@ export function drillRowsFromProgress(
   });
 }
 
-/** Returns a row for each system in a finished drill's report. */
 export const drillRowsFromReport = ({ systems }: DrillReport): readonly DrillSystemRow[] =>
   systems.map((result) => ({ ...result, over: true, elapsedMs: null, counts: result.writes }));
 
 /** Draws the table of each system's phases, with running timers and the predicted downtime. */
 export function phaseLines(rows: readonly DrillSystemRow[], columns: number): readonly Spans[] {
-  const table = createTableSection({
-    columns: phaseTableColumns,
-    rows,
-    key: ({ system }) => system,
-    trouble: () => null,
-    sort: undefined,
-  });
+  const table = createTableSection({ columns: phaseTableColumns, rows, key: ({ system }) => system });
   const width = Math.min(columns, 92);
   return [table.header(width), ...rows.map((_, index) => table.row(index, width))];
 }
@@ -130,8 +96,8 @@ export function overPredictionLines(rows: readonly DrillSystemRow[]): readonly S
   return rows.flatMap(({ system, phases, predicted, targetMs, elapsedMs }): Spans[] => {
     const took = phases.writableMs ?? elapsedMs;
     if (predicted === undefined || predicted.maxMs === 0 || took === null || took <= predicted.maxMs) return [];
-    const target = targetMs > 0 && took > targetMs ? `, and over its target of ${formatTimeLimit(targetMs)}` : '';
-    const over = `${phases.writableMs === null ? 'is' : 'was'} ${formatTimer(took - predicted.maxMs)} over the prediction`;
+    const target = targetMs > 0 && took > targetMs ? ` and missed the ${formatTimeLimit(targetMs)} target` : '';
+    const over = `${phases.writableMs === null ? 'has taken' : 'took'} ${formatTimer(took - predicted.maxMs)} longer than predicted`;
     return [[span('▲', 'warning'), span(` ${systemTitle(system)} ${over}${target}`, 'strong')]];
   });
 }

@@ -1,4 +1,4 @@
-import { count } from '../../base/format.ts';
+import { count, plural } from '../../base/format.ts';
 import { appFailures, describeAppResult, formatRemedies, isFailing } from '../../drills/app/judge.ts';
 import { formatDrillDuration, formatTimeLimit, formatPredictedRange as range } from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
@@ -21,112 +21,67 @@ export function verdictLines(report: DrillReport, columns: number): readonly Spa
     ...overloadNotes(report).flatMap((text) => hangingIndentSpans([span('▲', 'warning'), span(' ')], text, columns)),
     ...(healed || verdict === 'not-run'
       ? []
-      : [[span('✖', 'bad'), span(' not everything is healed: H heals', 'strong')]]),
+      : [[span('✖', 'bad'), span(' some faults remain: press H to heal them', 'strong')]]),
   ];
 }
 
-/** Describes the measurements of each application and system in sentences. */
+/** Describes the measurements of each application and system, followed by the suggested fixes. */
 export const drillResultLines = (report: DrillReport, columns: number): readonly Spans[] => [
-  ...(report.apps ?? []).flatMap((app, index) =>
-    wrap(sanitizeText(appFacts(app)), columns - nameColumns - 2).map(
-      (line, part): Spans => [
-        span(padToWidth(index + part === 0 ? 'App' : '', nameColumns), 'strong'),
-        part === 0 ? appMark(app) : span(' '),
-        span(` ${line}`, isFailing(app) ? 'strong' : 'plain'),
-      ],
-    ),
-  ),
+  ...factLines('App', (report.apps ?? []).map(appFact), columns),
   ...report.systems.flatMap((result) =>
-    systemFacts(result, report.why).flatMap(({ mark, text, strong }, index) =>
-      wrap(sanitizeText(text), columns - nameColumns - 2).map(
-        (line, part): Spans => [
-          span(padToWidth(index + part === 0 ? systemTitle(result.system) : '', nameColumns), 'strong'),
-          part === 0 ? mark : span(' '),
-          span(` ${line}`, strong === true ? 'strong' : 'plain'),
-        ],
-      ),
-    ),
+    factLines(systemTitle(result.system), systemFacts(result, report.why), columns),
   ),
-  ...formatRemedies(report).flatMap((text, index) =>
-    hangingIndentSpans(
-      [span(padToWidth(index === 0 ? 'Mend' : '', nameColumns), 'strong'), neutral, span(' ')],
-      text,
-      columns,
-    ),
-  ),
+  ...factLines('Fix', formatRemedies(report).map(neutralFact), columns),
 ];
-const nameColumns = 9;
 
-const appMark = (app: AppResult): TextSpan =>
-  verdictMarks[appFailures(app).length > 0 ? 'failed' : isFailing(app) ? 'inconclusive' : 'passed'];
+type Fact = { readonly mark: TextSpan; readonly text: string; readonly strong?: boolean };
+const neutralFact = (text: string): Fact => ({ mark: span('·', 'faint'), text });
+const failedFact = (text: string): Fact => ({ mark: verdictMarks.failed, text, strong: true });
+const inconclusiveFact = (text: string): Fact => ({ mark: verdictMarks.inconclusive, text, strong: true });
 
-const appFacts = (app: AppResult): string =>
-  `${describeAppResult(app)} ${count(app.failed)} of ${count(app.requests)} requests failed, the slowest took ${formatDrillDuration(app.slowestMs)}`;
+const factLines = (name: string, facts: readonly Fact[], columns: number): readonly Spans[] =>
+  facts.flatMap(({ mark, text, strong }, index) => {
+    const label = span(padToWidth(index === 0 ? name : '', 9), 'strong');
+    return hangingIndentSpans([label, mark, span(' ')], text, columns, strong ? 'strong' : 'plain');
+  });
 
-type Fact = { readonly mark: TextSpan; readonly text: string; readonly strong?: true };
+const appFact = (app: AppResult): Fact => ({
+  mark: verdictMarks[appFailures(app).length > 0 ? 'failed' : isFailing(app) ? 'inconclusive' : 'passed'],
+  text: `${describeAppResult(app)} ${count(app.failed)} of ${count(app.requests)} requests failed; the slowest took ${formatDrillDuration(app.slowestMs)}.`,
+  strong: isFailing(app),
+});
 
 /** Lists the results of one system, omitting failures that the verdict's reason already mentions. */
-function systemFacts(result: SystemResult, why: string): readonly Fact[] {
+function systemFacts(result: SystemResult, verdictReason: string): readonly Fact[] {
   const { leaderBefore, leaderAfter, twoPrimariesMs, failures } = result;
-  const old = result.writes.viaOldPrimary;
+  const { attempted, acked, failed, indeterminate } = result.writes.viaOldPrimary;
+  const splitBrain = `split brain: two members accepted writes for ${formatDrillDuration(twoPrimariesMs)}`;
+  const oldPrimary = `writes to the old primary: ${count(attempted)} sent, ${count(acked)} acked, ${count(failed)} failed, ${count(indeterminate)} unknown`;
+  const change = leaderBefore === leaderAfter ? '(unchanged)' : `→ ${leaderAfter ?? 'none'}`;
   return [
-    ...failures
-      .filter((text) => !why.includes(text))
-      .map((text): Fact => ({ mark: verdictMarks.failed, text, strong: true })),
-    outageFact(result),
+    ...failures.filter((text) => !verdictReason.includes(text)).map(failedFact),
+    downtimeFact(result),
     dataLossFact(result),
-    ...(twoPrimariesMs > 0
-      ? [
-          {
-            mark: verdictMarks.failed,
-            text: `two members took writes side by side for ${formatDrillDuration(twoPrimariesMs)}`,
-            strong: true,
-          } as const,
-        ]
-      : []),
-    ...(old.attempted > 0
-      ? [
-          {
-            mark: neutral,
-            text: `through the old primary: ${count(old.attempted)} tried, ${count(old.acked)} acked, ${count(old.failed)} failed, ${count(old.indeterminate)} unknown`,
-          },
-        ]
-      : []),
-    {
-      mark: neutral,
-      text:
-        leaderBefore === leaderAfter
-          ? `${leaderBefore ?? 'nobody'} led before and after`
-          : `${leaderBefore ?? 'nobody'} led before, ${leaderAfter ?? 'nobody'} after`,
-    },
+    ...(twoPrimariesMs > 0 ? [failedFact(splitBrain)] : []),
+    ...(attempted > 0 ? [neutralFact(oldPrimary)] : []),
+    neutralFact(`leader: ${leaderBefore ?? 'none'} ${change}`),
   ];
 }
-const neutral = span('·', 'faint');
 
-function outageFact({ outageMs, predicted, asPredicted, targetMs, failures }: SystemResult): Fact {
-  const expectation = `predicted: ${range(predicted)}; target: ${formatTimeLimit(targetMs)}`;
-  if (outageMs === null)
-    return { mark: verdictMarks.inconclusive, text: `the outage is not known (${expectation})`, strong: true };
-  const fits =
-    asPredicted === null ? 'not compared with the prediction' : asPredicted ? 'as predicted' : 'not as predicted';
+function downtimeFact({ outageMs, predicted, asPredicted, targetMs, failures }: SystemResult): Fact {
+  const expectation = `(predicted ${range(predicted)}, target ${formatTimeLimit(targetMs)})`;
+  if (outageMs === null) return inconclusiveFact(`downtime (RTO): unknown ${expectation}`);
+  const comparison = asPredicted === null ? '' : asPredicted ? ', as predicted' : ', not as predicted';
   // A deliberate outage that lasts until the fault is healed exceeds the target but is not a failure.
-  const mark =
-    outageMs > targetMs && failures.length > 0
-      ? verdictMarks.failed
-      : asPredicted === false
-        ? span('▲', 'warning')
-        : verdictMarks.passed;
-  return { mark, text: `no write got through for ${formatDrillDuration(outageMs)}, ${fits} (${expectation})` };
+  const hasFailed = outageMs > targetMs && failures.length > 0;
+  const mark = hasFailed ? verdictMarks.failed : asPredicted === false ? span('▲', 'warning') : verdictMarks.passed;
+  return { mark, text: `downtime (RTO): ${formatDrillDuration(outageMs)}${comparison} ${expectation}` };
 }
 
 function dataLossFact({ writes: { acked, lost, unexpected, durability } }: SystemResult): Fact {
-  if (lost === null)
-    return {
-      mark: verdictMarks.inconclusive,
-      text: `lost writes: not known, there was no final read of ${count(acked)} acknowledged`,
-      strong: true,
-    };
-  const unexpectedNote = unexpected !== null && unexpected > 0 ? `; ${count(unexpected)} read that nobody wrote` : '';
-  const text = `${count(lost)} of ${count(acked)} acknowledged writes lost (${durability})${unexpectedNote}`;
-  return lost > 0 ? { mark: verdictMarks.failed, text, strong: true } : { mark: verdictMarks.passed, text };
+  const writes = `${count(acked)} acknowledged ${acked === 1 ? 'write' : 'writes'}`;
+  if (lost === null) return inconclusiveFact(`data loss (RPO): unknown; could not read back ${writes}`);
+  const extra = unexpected ? `; found ${plural(unexpected, 'value')} that the drill did not write` : '';
+  const text = `data loss (RPO): ${count(lost)} of ${writes} (${durability})${extra}`;
+  return lost > 0 ? failedFact(text) : { mark: verdictMarks.passed, text };
 }

@@ -1,4 +1,4 @@
-import { list } from '../../base/format.ts';
+import { list, plural } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
 import { formatTimeLimit } from '../../drills/format-durations.ts';
 import { findRequestFault } from '../../drills/requests.ts';
@@ -10,14 +10,13 @@ import { systemByName, systemTitle } from '../../systems/systems.ts';
 /** Formats a running timer in tenths of a second: `12.3 s`. */
 export const formatTimer = (ms: number): string => `${(Math.max(0, ms) / 1000).toFixed(1)} s`;
 
-/** The label shown during each stage of a drill. */
 export const stageNames: Readonly<Record<DrillStage, string>> = {
   preparing: 'preparing',
-  writing: 'writing before the fault',
-  breaking: 'breaking it',
+  writing: 'starting test writes',
+  breaking: 'injecting the fault',
   recovering: 'recovering',
   healing: 'healing',
-  reading: 'reading the writes back',
+  reading: 'checking for data loss',
   done: 'done',
 };
 
@@ -36,35 +35,35 @@ function faultSentence(fault: Fault, targets: readonly DrillTarget[]): string {
     case 'kill':
       return `Kills ${named} with SIGKILL.`;
     case 'stop':
-      return `Stops ${named} in order, as docker stop does.`;
+      return `Stops ${named} gracefully, like docker stop.`;
     case 'pause':
-      return `Freezes ${named}: it runs no more, but its connections stay open.`;
+      return `Pauses ${named}: processes are frozen, but connections stay open.`;
     case 'restart':
       return `Restarts ${named}.`;
     case 'partition':
-      return `Cuts ${named} off from ${fault.from === 'all' ? 'every other member of the stack' : `every member of ${list(fault.from.map(systemTitle))}`}; from this machine it can still be reached.`;
+      return `Partitions ${named} from all ${fault.from === 'all' ? 'other' : list(fault.from.map(systemTitle))} members; connections from this host still work.`;
     case 'isolate':
-      return `Takes ${named} off its networks: nobody reaches it.`;
+      return `Disconnects ${named} from all networks.`;
     case 'delay':
-      return `Delays what ${named} sends by ${fault.ms} ms, give or take ${fault.jitterMs} ms.`;
+      return `Delays outgoing packets of ${named} by ${fault.ms} ms, with ${fault.jitterMs} ms of jitter.`;
     case 'loss':
-      return `Loses ${fault.percent} % of the packets of ${named}.`;
+      return `Drops ${fault.percent} % of the packets of ${named}.`;
     case 'rate':
-      return `Lets ${named} send no more than ${fault.kbit} kbit/s.`;
+      return `Limits outgoing traffic of ${named} to ${fault.kbit} kbit/s.`;
     default:
-      return findRequestFault(fault.kind)?.request.does(named) ?? `Does ${fault.kind} to ${named}.`;
+      return findRequestFault(fault.kind)?.request.does(named) ?? `Applies the fault "${fault.kind}" to ${named}.`;
   }
 }
 
 /** Describes when the drill's faults are healed. */
 export function describeHealing(drill: Drill, predictions: DrillPlan['predictions']): string {
   const { hold } = drill;
-  if (hold === 'none') return 'Nothing has to be mended afterwards.';
+  if (hold === 'none') return 'This drill leaves no fault to heal.';
   const when =
     hold === 'recovered'
-      ? `as soon as writes go on, at the latest after ${Math.ceil(holdDownMs({ drill, predictions }) / 1000)} s`
+      ? `when writes resume (after ${Math.ceil(holdDownMs({ drill, predictions }) / 1000)} s at most)`
       : `after ${formatTimeLimit(hold.ms)}`;
-  return `Healed by itself ${when}, even if paws-top is killed meanwhile.`;
+  return `Heals automatically ${when}, even if paws-top is killed.`;
 }
 
 type ToleranceUsage = { readonly system: SystemName; readonly now: number; readonly taken: number };
@@ -84,21 +83,19 @@ function toleranceLeft({ breaks, tolerance }: DrillPlan): readonly ToleranceUsag
   });
 }
 
-/** Formats the tolerance that remains during the drill, in the style of the header: `pg −0`. */
+/** Formats the tolerance that remains during the drill, for the CAN LOSE column: `etcd 0  pg 1`. */
 export const toleranceText = (plan: DrillPlan): string =>
   toleranceLeft(plan)
-    .map(
-      ({ system, now, taken }) => `${systemByName(system)?.short ?? system} ${taken > now ? '✖' : `−${now - taken}`}`,
-    )
-    .join('  ');
+    .map(({ system, now, taken }) => `${systemByName(system)?.short ?? system} ${taken > now ? '✖' : now - taken}`)
+    .join('  ') || '–';
 
 /** Describes the tolerance that remains during the drill, in one sentence per system. */
 export const toleranceSentences = (plan: DrillPlan): readonly string[] =>
   toleranceLeft(plan).map(({ system, now, taken }) => {
-    const before = `${systemTitle(system)} can lose ${now} more`;
-    if (taken === 0) return `${before}, and this takes none`;
-    if (taken <= now) return `${before}, and ${now - taken} while this lasts`;
-    return `${before}, and this takes ${taken}: past that${plan.drill.beyondTolerance ? ' on purpose' : ''}`;
+    const before = `${systemTitle(system)} can lose ${plural(now, 'member')}`;
+    if (taken === 0) return `${before}; this drill takes none down`;
+    if (taken <= now) return `${before} now and ${now - taken} during the drill`;
+    return `${before}, but this drill ${plan.drill.beyondTolerance ? 'deliberately ' : ''}takes down ${taken}`;
   });
 
 /** Returns the system that a drill targets, or null if it targets several. */

@@ -2,7 +2,7 @@ import { count, plural } from '../../base/format.ts';
 import type { DrillProgress, DrillReport, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { frameInnerSize, frameLines } from '../../text/box.ts';
-import { joinSpans, paintLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { joinSpans, paintLine, type Spans, span, spansWidth, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
 import { laneLegend, laneSpans, slicesPerGlyph } from '../frame/lane.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
@@ -33,7 +33,7 @@ export function drillScreen(layer: DrillScreenLayer, model: ScreenModel, body: S
     report !== null
       ? reportParts(report, inside.columns)
       : progress === null
-        ? [[[span('no drill runs', 'faint')]]]
+        ? [[[span('no drill is running', 'faint')]]]
         : progressParts(progress, model.now, inside);
   const timeline = timelineLines((report ?? progress)?.timeline ?? [], inside.columns);
 
@@ -52,40 +52,18 @@ export function drillScreen(layer: DrillScreenLayer, model: ScreenModel, body: S
   const hidden = all.length - shown.length;
 
   const id = report?.drill ?? progress?.plan.drill.id ?? '';
-  const corner =
-    hidden === 0
-      ? []
-      : [
-          span(
-            layer.top === null
-              ? `${plural(hidden, 'more line')}`
-              : `${from + 1}–${from + shown.length} of ${all.length}`,
-            'faint',
-          ),
-        ];
+  const position =
+    layer.top === null ? plural(hidden, 'more line') : `${from + 1}–${from + shown.length} of ${all.length}`;
+  const corner = hidden === 0 ? [] : [span(position, 'faint')];
+  const painted = shown.map((line) => paintLine(line, inside.columns, model.theme));
   return {
-    lines: frameLines(
-      {
-        frame,
-        columns: body.columns,
-        lines: body.lines,
-        focused: true,
-        title: [span('Drill', 'strong'), span(' ── ', 'faint'), span(id)],
-        corner,
-      },
-      shown.map((line) => paintLine(line, inside.columns, model.theme)),
-      model.theme,
-    ),
+    lines: frameLines({ ...body, frame, focused: true, title: titleSpans('Drill', id), corner }, painted, model.theme),
     shown: { ...emptyLayout, lines: all.length, page: Math.max(1, inside.lines) },
   };
 }
 
 /** Builds the sections of a running drill. The legend is dropped if the screen is too short. */
-function progressParts(
-  progress: DrillProgress,
-  now: number,
-  { columns, lines }: ScreenArea,
-): readonly (readonly Spans[])[] {
+function progressParts(progress: DrillProgress, now: number, { columns, lines }: ScreenArea): (readonly Spans[])[] {
   const rows = drillRowsFromProgress(progress, now);
   const before = [headLines(progress, now, columns), [...phaseLines(rows, columns), ...overPredictionLines(rows)]];
   const lanes = laneLines(rows, columns, progress.injectedAt !== null);
@@ -104,11 +82,7 @@ function reportParts(report: DrillReport, columns: number): readonly (readonly S
   ].filter((part) => part.length > 0);
 }
 
-function headLines(
-  { plan, stage, injectedAt, waitsFor }: DrillProgress,
-  now: number,
-  columns: number,
-): readonly Spans[] {
+function headLines({ plan, stage, injectedAt, waitsFor }: DrillProgress, now: number, columns: number): Spans[] {
   const elapsed = injectedAt === null ? [] : [span(formatTimer(now - injectedAt), 'strong')];
   const line = (since: Spans) =>
     joinSpans([[span(summarizeFaults(plan), 'strong')], [span(stageNames[stage])], [...elapsed, ...since]], ' · ');
@@ -117,7 +91,7 @@ function headLines(
     spansWidth(full) <= columns ? full : line([]),
     ...(waitsFor === ''
       ? []
-      : wrap(sanitizeText(`waits for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
+      : wrap(sanitizeText(`waiting for ${waitsFor}`), columns).map((line) => [span(line, 'faint')])),
   ];
 }
 
@@ -129,7 +103,7 @@ function laneLines(rows: readonly DrillSystemRow[], columns: number, injected: b
     legend(columns),
     ...lanes.flatMap(({ system, lane, counts, over: whole }, index): Spans[] => {
       const step = (whole ? slicesPerGlyph(lane, columns) : 1) * lane.sliceMs;
-      const scaleLabel = columns >= 76 && index === 0 ? [span(`a column is ${step} ms`, 'faint')] : [];
+      const scaleLabel = columns >= 76 && index === 0 ? [span(`${step} ms per column`, 'faint')] : [];
       const left = joinSpans([[span(padToWidth(systemTitle(system), 8), 'strong')], ...countSpans(counts)], '  ');
       const gap = columns - spansWidth(left) - spansWidth(scaleLabel);
       return [

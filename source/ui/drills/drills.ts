@@ -4,9 +4,9 @@ import { measuredSystems } from '../../drills/measured.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
 import { applyFilter, filterFor } from '../../text/filter.ts';
-import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
-import { type Column, createTableSection } from '../../text/table.ts';
-import { padToWidth, sanitizeText } from '../../text/text.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
+import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
+import { padToWidth } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/chooser.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import type { Layer } from '../layers.ts';
@@ -20,18 +20,15 @@ export function drillsScreen(layer: Menu, model: ScreenModel, body: ScreenArea):
   const all = model.drills?.plans() ?? null;
   const plans = applyFilter(filterFor(layer.filter), all ?? [], searchText);
   const picked = selectedPlan(layer.drill, plans);
-  const amount = all === null ? [] : [span(' ── ', 'faint'), span(plural(all.length, 'drill'))];
   const table = createTableSection({
     columns,
     rows: plans,
     key: ({ drill }) => drill.id,
-    trouble: () => null,
-    sort: undefined,
     dim: ({ missing }) => missing.length > 0,
   });
   const drawn = drawListWithDetails(
     {
-      title: [span('Break something', 'strong'), ...amount],
+      title: titleSpans('Failure drills', ...(all === null ? [] : [plural(all.length, 'drill')])),
       table,
       picked: picked?.drill.id,
       filter: layer.filter,
@@ -44,20 +41,16 @@ export function drillsScreen(layer: Menu, model: ScreenModel, body: ScreenArea):
   return { ...drawn, shown: { ...drawn.shown, plans } };
 }
 
-const titleOf = ({ drill }: DrillPlan): Spans => [
-  span(sanitizeText(drill.label), 'strong'),
-  span(' ── ', 'faint'),
-  span(drill.id),
-];
+const titleOf = ({ drill }: DrillPlan): Spans => titleSpans(drill.label, drill.id);
 
 function emptyText({ view }: ScreenModel, all: readonly DrillPlan[] | null): string {
   if (view === null) return 'looking for the stack';
-  if (all === null) return 'looking at what can be broken …';
-  return all.length === 0 ? 'there is nothing here that a drill could break' : 'no drill matches';
+  if (all === null) return 'checking which drills can run …';
+  return all.length === 0 ? 'no drill applies to this stack' : 'no drill matches';
 }
 
-const searchText = ({ drill, missing, ...plan }: DrillPlan): string =>
-  [drill.id, drill.label, drill.does, targetNames({ drill, missing, ...plan }), ...missing].join(' ');
+const searchText = (plan: DrillPlan): string =>
+  [plan.drill.id, plan.drill.label, plan.drill.does, targetNames(plan), ...plan.missing].join(' ');
 
 /** Returns the longest predicted downtime, which determines how long the user waits. */
 function slowestPrediction({ predictions }: DrillPlan): string {
@@ -71,51 +64,17 @@ const systemText = (plan: DrillPlan): string => {
 };
 
 const columns: readonly Column<DrillPlan>[] = [
-  { id: 'system', title: 'SYSTEM', kind: 'identity', width: 8, keep: 4, cell: systemText },
-  {
-    id: 'drill',
-    title: 'DRILL',
-    kind: 'identity',
-    width: 12,
-    grows: { by: 'content', max: 20 },
-    keep: 9,
-    cell: ({ drill }) => drill.label,
-  },
-  {
-    id: 'target',
-    title: 'TARGET',
-    kind: 'identity',
-    width: 10,
+  leftAlignedColumn('system', 'SYSTEM', 8, 4, { cell: systemText }),
+  leftAlignedColumn('drill', 'DRILL', 12, 9, { grows: { by: 'content', max: 20 }, cell: ({ drill }) => drill.label }),
+  leftAlignedColumn('target', 'TARGET', 10, 8, {
     grows: { by: 'room', max: 30 },
-    keep: 8,
     cell: (plan) => targetNames(plan) || '–',
-  },
-  {
-    id: 'predicted',
-    title: 'PREDICTED',
-    kind: 'figure',
-    width: 9,
-    grows: { by: 'content', max: 14 },
-    keep: 7,
-    cell: slowestPrediction,
-  },
-  {
-    id: 'left',
-    title: 'LEFT',
-    kind: 'figure',
-    width: 8,
-    grows: { by: 'content', max: 40 },
-    keep: 3,
-    cell: (plan) => toleranceText(plan) || '–',
-  },
-  {
-    id: 'ready',
-    title: 'READY',
-    kind: 'figure',
-    width: 5,
-    keep: 6,
+  }),
+  rightAlignedColumn('predicted', 'PREDICTED', 9, 7, { grows: { by: 'content', max: 14 }, cell: slowestPrediction }),
+  rightAlignedColumn('left', 'CAN LOSE', 8, 3, { grows: { by: 'content', max: 40 }, cell: toleranceText }),
+  rightAlignedColumn('ready', 'READY', 5, 6, {
     cell: ({ missing }) => (missing.length === 0 ? span('yes', 'good') : span('✖ no', 'bad')),
-  },
+  }),
 ];
 
 const nameColumns = 11;
@@ -132,16 +91,16 @@ function detailLines(plan: DrillPlan, { columns, lines: room }: ScreenArea): rea
     measured.flatMap((system) => {
       const prediction = predictions[system];
       if (prediction === undefined) return [];
-      const target = `target ${formatTimeLimit(drill.expects[system]?.targetMs ?? 0)}`;
-      return [`${systemTitle(system)} ${range(prediction)}, ${target}${withReasons ? `: ${prediction.why}` : ''}`];
+      const target = `predicted, target ${formatTimeLimit(drill.expects[system]?.targetMs ?? 0)}`;
+      return [`${systemTitle(system)} ${range(prediction)} ${target}${withReasons ? `: ${prediction.why}` : ''}`];
     });
   const all = (withReasons: boolean) => [
-    ...lines('missing', missing, [span('✖ ', 'bad')]),
-    ...lines('does', [drill.does]),
-    ...lines('predicted', predicted(withReasons)),
+    ...lines('cannot run', missing, [span('✖ ', 'bad')]),
+    ...lines('summary', [drill.does]),
+    ...lines('downtime', predicted(withReasons)),
     ...lines('tolerance', toleranceSentences(plan)),
-    ...lines('to whom', describeFaults(plan)),
-    ...lines('after', [describeHealing(drill, predictions)]),
+    ...lines('fault', describeFaults(plan)),
+    ...lines('healing', [describeHealing(drill, predictions)]),
   ];
   const full = all(true);
   return full.length <= room ? full : all(false);

@@ -1,9 +1,8 @@
 import { useEffect, useReducer, useRef } from 'react';
 import { toProblem } from '../../base/errors.ts';
-import type { MonitorStore } from '../../monitor/types.ts';
 import type { DrillPlan, DrillProgress, Drills } from '../../systems/kit/drills/types.ts';
 import { runningActionReason } from '../actions/state-actions.ts';
-import type { Feature } from '../feature.ts';
+import type { Feature, FeatureContext } from '../feature.ts';
 import type { Clock } from '../frame/use-view.ts';
 import { replaceTop, type ScreenLayout, type UiState } from '../layers.ts';
 import {
@@ -35,9 +34,10 @@ export const drillsFeature: Feature = {
     heal: () => ['dialog', 'global'],
     leave: () => ['dialog', 'global'],
   },
-  hands: ({ means: { drills, actions }, monitor: { store }, clock, ...screen }) => {
-    const { state, change, redraw } = screen;
-    const effects = drillEffects({ drills, store, state, change, redraw, busy: () => runningActionReason(actions) });
+  hands: (context) => {
+    const { means, clock, state } = context;
+    const { drills } = means;
+    const effects = drillEffects(context);
     return {
       perform: ({ ui }) => ui === 'accept' && effects.accept(),
       follow: (before, after) => effects.follow(before, after, drillStage(drills?.progress.get() ?? null)),
@@ -48,25 +48,16 @@ export const drillsFeature: Feature = {
         useEffect(() => {
           if (over) effects.refresh();
         }, [over, effects.refresh]);
-        useEffect(effects.settle);
+        useEffect(effects.updatePrerequisites);
       },
     };
   },
 };
 
-type DrillEffectsContext = {
-  readonly drills: Drills | null;
-  readonly store: MonitorStore;
-  readonly state: () => UiState;
-  readonly change: (next: UiState) => void;
-  /** Redraws the screen with the current drill state. */
-  readonly redraw: () => void;
-  /** Returns why no drill can start now (something else is changing the stack), or null. */
-  readonly busy: () => string | null;
-};
-
 /** Side effects of the drill keys. The reducer handles their effect on the screen. */
-function drillEffects({ drills, store, state, change, redraw, busy }: DrillEffectsContext) {
+function drillEffects({ means: { drills, actions }, monitor: { store }, state, change, redraw }: FeatureContext) {
+  const busy = () => runningActionReason(actions);
+
   const refresh = (): void => {
     // Errors are ignored here because they appear as missing prerequisites in the affected plans.
     drills
@@ -102,7 +93,7 @@ function drillEffects({ drills, store, state, change, redraw, busy }: DrillEffec
     const healing = async () => {
       if (id !== null) await current.stop();
       const messages = await current.heal();
-      return id === null ? messages : [`The drill ${id} was ended and healed.`, ...messages];
+      return id === null ? messages : [`Stopped and healed the drill ${id}.`, ...messages];
     };
     healing()
       .catch((error: unknown) => [toProblem(error).message])
@@ -117,7 +108,7 @@ function drillEffects({ drills, store, state, change, redraw, busy }: DrillEffec
       const top = state().layers.at(-1);
       if (drills === null) return false;
       if (top?.kind === 'confirm') start(drills, top.plan.drill.id);
-      else if (top?.kind === 'heal' && top.stage === 'asking') {
+      else if (top?.kind === 'heal' && top.stage === 'confirming') {
         const blockReason = busy(); // a running action reverts its own temporary changes
         if (blockReason === null) heal(drills);
         else change(withHealStage(state(), 'done', [blockReason]));
@@ -125,7 +116,7 @@ function drillEffects({ drills, store, state, change, redraw, busy }: DrillEffec
       return true;
     },
     /** Keeps the dialog's list of missing prerequisites current. Once none is missing, it asks for confirmation. */
-    settle(): void {
+    updatePrerequisites(): void {
       const top = state().layers.at(-1);
       if (drills === null || top?.kind !== 'confirm' || top.plan.missing.length === 0) return;
       const plan = currentPlan(drills, top.plan.drill.id);

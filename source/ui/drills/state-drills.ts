@@ -23,7 +23,7 @@ export const isDrillRunning = (drills: Pick<Drills, 'progress'> | null): boolean
 /** Returns the message that blocks other changes to the stack while a drill is running, or null. */
 export const drillBusyReason = (drills: Pick<Drills, 'progress'> | null): string | null =>
   isDrillRunning(drills)
-    ? `the drill ${drills?.progress.get()?.plan.drill.id} runs: wait until it is healed, or H heals it now`
+    ? `the drill ${drills?.progress.get()?.plan.drill.id} is still running; wait for it to finish, or press H to heal it now`
     : null;
 
 /** Handles `!`: opens the running or just finished drill, or else the drill menu. A second press closes it. */
@@ -41,7 +41,8 @@ function withoutDrillLayers(state: UiState, top: Layer['kind'] | undefined): UiS
   return { ...state, layers: state.layers.filter(({ kind }) => kind === top || !kinds.includes(kind)) };
 }
 
-export const healPressed = (state: UiState): UiState => toggleLayer(state, { kind: 'heal', stage: 'asking', said: [] });
+export const healPressed = (state: UiState): UiState =>
+  toggleLayer(state, { kind: 'heal', stage: 'confirming', said: [] });
 
 /** Closes the drill screen. If the drill has finished, the drill menu replaces it. */
 export const closeDrill = (state: UiState, shown: ScreenLayout): UiState =>
@@ -51,7 +52,6 @@ export const closeDrill = (state: UiState, shown: ScreenLayout): UiState =>
 export const selectedPlan = (drill: string | null, plans: readonly DrillPlan[]): DrillPlan | undefined =>
   plans.find((plan) => plan.drill.id === drill) ?? plans[0];
 
-/** Opens the confirmation dialog for the selected drill. */
 export function openDrillConfirmation(state: UiState, shown: ScreenLayout): UiState {
   const top = state.layers.at(-1);
   const plan = top?.kind === 'drills' ? selectedPlan(top.drill, shown.plans) : undefined;
@@ -85,15 +85,13 @@ export function confirmDrill(
   const top = state.layers.at(-1);
   if (top?.kind !== 'confirm') return { state, start: null };
   if (currentPlan === undefined)
-    return { state: withConfirmError(state, top, { kind: 'refused', text: 'the stack is not seen now' }), start: null };
+    return {
+      state: withConfirmError(state, top, { kind: 'refused', text: 'the stack state is unknown' }),
+      start: null,
+    };
   if (targetIds(currentPlan) !== targetIds(top.plan)) {
-    const moved = {
-      ...top,
-      plan: currentPlan,
-      typed: '',
-      trouble: { kind: 'moved', from: targetNames(top.plan) },
-    } as const;
-    return { state: replaceTop(state, moved), start: null };
+    const error = { kind: 'moved', from: targetNames(top.plan) } as const;
+    return { state: withConfirmError(state, { ...top, plan: currentPlan, typed: '' }, error), start: null };
   }
   if (currentPlan.missing.length > 0)
     return { state: replaceTop(state, { ...top, plan: currentPlan, trouble: null }), start: null };
@@ -121,10 +119,8 @@ export const targetNames = ({ breaks }: DrillPlan): string =>
 
 /** Advances the heal dialog to `stage`. Has no effect if the dialog has been closed. */
 export function withHealStage(state: UiState, stage: 'healing' | 'done', said: readonly string[]): UiState {
-  return {
-    ...state,
-    layers: state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, said } : layer)),
-  };
+  const layers = state.layers.map((layer) => (layer.kind === 'heal' ? { ...layer, stage, said } : layer));
+  return { ...state, layers };
 }
 
 /** Intents of the drill keys: open the menu or running drill, choose the selected drill, or heal all faults. */

@@ -5,7 +5,7 @@ import type { Reason } from '../../stack/report.ts';
 import { levelMark } from '../../systems/kit/pane.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import { applyFilter, type Filter, filterFor } from '../../text/filter.ts';
-import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { verdictReasonsOf } from '../frame/header.ts';
 import { withIncidentLink, withReasonLink } from '../frame/links.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
@@ -31,7 +31,7 @@ export function eventsScreen(
   const filter = filterFor(layer.filter);
   const events = applyFilter(filter, sortEventsByTime(view?.events ?? []), eventText);
   const incidents = applyFilter(filter, view?.incidents ?? [], formatIncident);
-  const none = events.length === 0 ? [[span('nothing has changed since paws-top started', 'faint')]] : [];
+  const none = events.length === 0 ? [[span('no events since paws-top started', 'faint')]] : [];
   const heading = incidents.length === 0 ? [] : [[], [span('Incidents', 'strong')]];
   const between: Spans[] = [...none, ...heading];
   const { columns } = frameInnerSize(frameFor(model), body.columns, body.lines);
@@ -52,7 +52,7 @@ export function eventsScreen(
       ...part(after, firstReason, from, to),
     ],
   };
-  const title = [span('Events', 'strong'), span(' ── ', 'faint'), span(`${view?.events.length ?? 0}, newest last`)];
+  const title = titleSpans('Events', `${view?.events.length ?? 0}, newest last`);
   const keys = [...events.map(({ id }) => String(id)), ...incidents.map(({ id }) => incidentKey(id))];
   const expandedLinesOf = (index: number): readonly Spans[] => {
     const [event, incident] = [events[index], incidents[index - events.length]];
@@ -66,22 +66,13 @@ export function eventsScreen(
     return { from, to: from + expandedLinesOf(index).length };
   };
   const picked = keys.indexOf(selectedEvent(state, keys) ?? '');
-  const drawn =
-    picked < 0
-      ? drawScrollable(title, lines, layer.top, model, body)
-      : drawScrollable(
-          title,
-          withExpandedLine(lines, linesOf(picked).from, expandedLinesOf(picked)),
-          layer.top,
-          model,
-          body,
-          linesOf(picked),
-        );
+  const open = picked < 0 ? { from: 0, to: 0 } : linesOf(picked);
+  const content = picked < 0 ? lines : withExpandedLine(lines, open.from, expandedLinesOf(picked));
+  const drawn = drawScrollable(title, content, layer.top, model, body, open);
   const spotAt: ScreenLayout['spotAt'] = (row, column) => {
     const spot = drawn.shown.spotAt(row, column);
     if (spot?.pane !== null || spot.index === null) return spot;
     const line = spot.index;
-    const open = picked < 0 ? { from: 0, to: 0 } : linesOf(picked);
     const at = line < open.to ? Math.min(line, open.from) : line - Math.max(0, open.to - open.from - 1);
     const index = at < events.length ? at : at < firstIncident ? -1 : at - between.length;
     return { pane: null, index: index >= 0 && index < keys.length ? index : null };
@@ -109,7 +100,7 @@ function reasonLines(filter: Filter, model: ScreenModel, columns: number): reado
   const reasons = applyFilter(filter, view === null ? [] : verdictReasonsOf(view, now), ({ text }) => text);
   return [
     [],
-    [span(reasons.length === 0 ? `${when}: no reason for concern` : when, 'strong')],
+    [span(reasons.length === 0 ? `${when}: no problems` : when, 'strong')],
     ...reasons.flatMap((reason) => [
       ...hangingIndentSpans([levelMark(reason.level), span(' ')], reason.text, columns).map((line) =>
         withReasonLink(line, view, reason),
@@ -119,7 +110,6 @@ function reasonLines(filter: Filter, model: ScreenModel, columns: number): reado
   ];
 }
 
-/** Returns the hint for fixing a reason, if one is known. */
 function hintLines(reason: Reason, { view, state, doctor }: ScreenModel, columns: number): Spans[] {
   if (view === null) return [];
   const findings = doctor?.latest.get()?.findings ?? [];

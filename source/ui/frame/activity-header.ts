@@ -20,7 +20,7 @@ function drillHeader({ drills, now }: Pick<ScreenModel, 'drills' | 'now'>): read
   const state: Spans =
     stage === 'done'
       ? [verdictMarks[report?.verdict ?? 'inconclusive'], span(` ${report?.verdict ?? 'done'}`, 'strong')]
-      : [span(injectedAt === null ? 'prepares' : `${Math.floor(Math.max(0, now - injectedAt) / 1000)} s`, 'strong')];
+      : [span(injectedAt === null ? 'preparing' : `${Math.floor(Math.max(0, now - injectedAt) / 1000)} s`, 'strong')];
   return [
     [span(`drill ${plan.drill.id} `), ...state],
     [span('drill '), ...state],
@@ -57,5 +57,5 @@ export const verdictMarks: Readonly<Record<DrillVerdict, TextSpan>> = {
 /** Describes what paws-top is waiting for before it quits. */
 export const quitWaitText = ({ drills }: Pick<ScreenModel, 'drills'>): string =>
   drillStage(drills?.progress ?? null) === 'running'
-    ? 'healing, at most 15 s; Ctrl+C again leaves it to the dead-man'
-    : 'going on to the next safe point, at most 15 s; Ctrl+C again ends at once';
+    ? 'healing (up to 15 s); Ctrl+C quits now and the watchdog heals'
+    : 'stopping the action safely (up to 15 s); Ctrl+C quits now';

@@ -49,14 +49,7 @@ export function drawListWithDetails(
   const hidden = Math.max(0, details.length - area.lines);
   const more = hidden === 0 ? [] : [span(plural(hidden, 'more line'), 'faint')];
   const described = frameLines(
-    {
-      frame,
-      columns: body.columns,
-      lines: body.lines - top,
-      focused: false,
-      title: about?.title ?? [],
-      corner: more,
-    },
+    { ...body, frame, lines: body.lines - top, focused: false, title: about?.title ?? [], corner: more },
     details.slice(0, area.lines).map((line) => paintLine(line, area.columns, theme)),
     theme,
   );

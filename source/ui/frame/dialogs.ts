@@ -2,7 +2,7 @@ import { duration, list, plural } from '../../base/format.ts';
 import { formatPredictedRange as range } from '../../drills/format-durations.ts';
 import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 import { systemTitle } from '../../systems/systems.ts';
-import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { sanitizeText, truncateStart } from '../../text/text.ts';
 import { describeFaults, describeHealing } from '../drills/drill-text.ts';
 import { drillStage, targetNames } from '../drills/state-drills.ts';
@@ -39,16 +39,12 @@ function contentOf(layer: Dialog, model: ScreenModel, columns: number, room: num
   }
 }
 
-const heading = ({ drill }: DrillPlan): Spans => [
-  span(sanitizeText(drill.label), 'strong'),
-  span(' ── ', 'faint'),
-  span(drill.id),
-];
+const heading = ({ drill }: DrillPlan): Spans => titleSpans(drill.label, drill.id);
 
 const missingPrerequisitesDialog = (plan: DrillPlan, columns: number): Content => ({
   title: heading(plan),
   lines: [
-    [span('It cannot be run now:')],
+    [span('This drill cannot run now:')],
     ...plan.missing.flatMap((text) => hangingIndentSpans([span('✖ ', 'bad')], text, columns)),
   ],
 });
@@ -61,42 +57,28 @@ function confirmDrillDialog(
   room: number,
 ): Content {
   const apps = drills?.asks?.() ?? [];
-  const warned: readonly Spans[] =
-    trouble?.kind === 'moved'
-      ? hangingIndentSpans(
-          [span('▲ ', 'warning')],
-          `Roles have moved since: it was ${trouble.from}, now it is ${targetNames(plan)}. Nothing was started.`,
-          columns,
-        )
-      : [];
+  const paragraph = (text: string) => hangingIndentSpans([], text, columns);
+  const warning = (text: string) => hangingIndentSpans([span('▲ ', 'warning')], text, columns);
   const predicted = (withReasons: boolean) =>
     (Object.keys(plan.predictions) as (keyof typeof plan.predictions)[]).flatMap((system) => {
       const prediction = plan.predictions[system];
       if (prediction === undefined) return [];
-      const writes = prediction.maxMs === 0 ? 'goes on taking writes' : `takes writes again after ${range(prediction)}`;
-      return hangingIndentSpans(
-        [],
-        `Predicted: ${systemTitle(system)} ${writes}${withReasons ? ` (${prediction.why})` : ''}.`,
-        columns,
-      );
+      const downtime = `${prediction.maxMs === 0 ? 'none' : range(prediction)}${withReasons ? ` (${prediction.why})` : ''}`;
+      return paragraph(`Predicted ${systemTitle(system)} downtime: ${downtime}.`);
     });
   const before = [
-    ...warned,
-    ...describeFaults(plan).flatMap((text) => hangingIndentSpans([span('▲ ', 'warning')], text, columns)),
+    ...(trouble?.kind === 'moved'
+      ? warning(`The target changed from ${trouble.from} to ${targetNames(plan)}, so the drill was not started.`)
+      : []),
+    ...describeFaults(plan).flatMap(warning),
   ];
   const after = [
-    ...(plan.drill.beyondTolerance
-      ? hangingIndentSpans(
-          [span('▲ ', 'warning')],
-          'This goes past what the stack tolerates: that is the point of this drill.',
-          columns,
-        )
-      : []),
-    ...hangingIndentSpans([], describeHealing(plan.drill, plan.predictions), columns),
-    ...(apps.length === 0 ? [] : hangingIndentSpans([], `Asked ten times a second meanwhile: ${list(apps)}.`, columns)),
+    ...(plan.drill.beyondTolerance ? warning('This drill deliberately exceeds the fault tolerance of the stack.') : []),
+    ...paragraph(describeHealing(plan.drill, plan.predictions)),
+    ...(apps.length === 0 ? [] : paragraph(`Health-checks ${list(apps)} ten times per second during the drill.`)),
   ];
   const prompt: readonly Spans[] = [
-    [span('Type '), span(sanitizeText(plan.confirm), 'strong'), span(' and press Enter to start it:')],
+    [span('Type '), span(sanitizeText(plan.confirm), 'strong'), span(' and press Enter to start the drill:')],
     [span('> ', 'strong'), span(sanitizeText(typed)), span('▏'), ...confirmErrorSpans(trouble, plan)],
   ];
   const gap: readonly Spans[] = [[]];
@@ -107,7 +89,7 @@ function confirmDrillDialog(
 
 function confirmErrorSpans(trouble: Extract<Layer, { kind: 'confirm' }>['trouble'], { confirm }: DrillPlan): Spans {
   if (trouble?.kind === 'wrong')
-    return [span(' ✖', 'bad'), span(` that is not ${sanitizeText(confirm)}; nothing was started`, 'strong')];
+    return [span(' ✖', 'bad'), span(` does not match "${sanitizeText(confirm)}"`, 'strong')];
   return trouble?.kind === 'refused' ? [span(' ✖', 'bad'), span(` ${sanitizeText(trouble.text)}`, 'strong')] : [];
 }
 
@@ -119,22 +101,18 @@ function healDialog(
   const title = [span('Heal now', 'strong')];
   if (stage === 'healing') return { title, lines: [[span('healing …')]] };
   if (stage === 'done') {
-    const lines = said.length === 0 ? ['Nothing was left to heal.'] : said;
+    const lines = said.length === 0 ? ['No faults to heal.'] : said;
     return { title, lines: lines.flatMap((text) => hangingIndentSpans([span('· ', 'faint')], text, columns)) };
   }
   const progress = drills?.progress ?? null;
-  const running =
-    progress !== null && progress.stage !== 'done'
-      ? [`The drill ${progress.plan.drill.id} runs; it is ended and healed.`]
-      : [];
+  const running = progress !== null && progress.stage !== 'done' ? [`the running drill ${progress.plan.drill.id}`] : [];
   const unhealed = (drills?.journal ?? []).map(
-    ({ what, drill, createdAt }) => `${what}, by ${drill}, ${duration(now - createdAt)} ago`,
+    ({ what, drill, createdAt }) => `${what} (${drill}, ${duration(now - createdAt)} ago)`,
   );
   const all = [...running, ...unhealed];
-  if (all.length === 0)
-    return { title, lines: [[span('Nothing is left to heal. Enter looks once more and makes sure.')]] };
+  if (all.length === 0) return { title, lines: [[span('No faults to heal. Press Enter to check again.')]] };
   return {
-    title: [...title, span(' ── ', 'faint'), span('Enter undoes this:')],
+    title: titleSpans('Heal now', 'press Enter to undo:'),
     lines: all.flatMap((text) => hangingIndentSpans([span('▲ ', 'warning')], text, columns)),
   };
 }
@@ -144,14 +122,10 @@ function leaveDialog(model: ScreenModel, columns: number): Content {
   const drill = drillStage(drills?.progress ?? null) === 'running';
   const activityName = drill ? drills?.progress?.plan.drill.id : actions?.progress?.action.label;
   const prompt = drill
-    ? 'q again heals and quits, Esc goes back.'
-    : 'q again has it go on to its next safe point, at most 15 s, and quits; Esc goes back.';
+    ? 'Press q again to heal and quit, or Esc to go back.'
+    : 'Press q again to stop the action at its next safe point (up to 15 s) and quit, or Esc to go back.';
   return {
-    title: [
-      span(drill ? 'A drill runs' : 'An action runs', 'strong'),
-      span(' ── ', 'faint'),
-      span(sanitizeText(activityName ?? '')),
-    ],
+    title: titleSpans(drill ? 'A drill is running' : 'An action is running', activityName ?? ''),
     lines: hangingIndentSpans([], leaving ? quitWaitText(model) : prompt, columns),
   };
 }
@@ -159,25 +133,16 @@ function leaveDialog(model: ScreenModel, columns: number): Content {
 /** Builds a single-input prompt. If the typed text is too long, its end stays visible. */
 function promptDialog({ kind, typed, trouble }: Prompt, { state }: ScreenModel, columns: number): Content {
   const marked = logOf(state)?.marked.length ?? 0;
-  const title =
+  const name =
     kind === 'log-time'
-      ? [
-          span('Go to time', 'strong'),
-          span(' ── ', 'faint'),
-          span('21:04, 21:04:11, 10m, 2026-11-23T21:04:11Z', 'faint'),
-        ]
-      : [
-          span('Save ', 'strong'),
-          span(marked > 0 ? plural(marked, 'marked line') : 'all lines that are shown'),
-          span(' ── ', 'faint'),
-          span('JSON if the name ends in .json', 'faint'),
-        ];
-  const text = sanitizeText(typed, 4_000);
-  const room = columns - 4;
+      ? [span('Go to time', 'strong')]
+      : [span('Save ', 'strong'), span(marked > 0 ? plural(marked, 'marked line') : 'all shown lines')];
+  const hint = kind === 'log-time' ? '21:04, 21:04:11, 10m, 2026-11-23T21:04:11Z' : 'JSON if the name ends in .json';
+  const title = [...name, span(` ── ${hint}`, 'faint')];
   return {
     title,
     lines: [
-      [span('> ', 'strong'), span(truncateStart(text, room)), span('▏')],
+      [span('> ', 'strong'), span(truncateStart(sanitizeText(typed, 4_000), columns - 4)), span('▏')],
       ...(trouble === null ? [] : hangingIndentSpans([span('✖ ', 'bad')], trouble, columns)),
     ],
   };

@@ -25,18 +25,9 @@ export function draw(model: ScreenModel): RenderedScreen {
   if (columns < minTerminalSize.columns || rows < minTerminalSize.rows)
     return { lines: tooSmall(model), shown: { ...emptyLayout, panes } };
 
-  const header = headerLine(
-    view,
-    {
-      columns,
-      time: timeOf(model),
-      holding: state.holding,
-      refreshing: model.refreshing,
-      readOnly: model.readOnly,
-      doing: activityHeader(model),
-    },
-    theme,
-  );
+  const { refreshing, readOnly } = model;
+  const status = { time: timeOf(model), holding: state.holding, refreshing, readOnly, doing: activityHeader(model) };
+  const header = headerLine(view, { columns, ...status }, theme);
   const reasons = [...noticeLines(model), ...reasonLines(view, columns, rows >= 50 ? 3 : 1, now, theme)];
   const body: ScreenArea = { columns, lines: rows - 2 - reasons.length };
   const { lines, shown } = (state.layers.length > 0 ? model.layered?.(model, body) : null) ?? drawOverview(model, body);
@@ -60,18 +51,10 @@ function noticeLines(model: ScreenModel): string[] {
   // Leftovers of an interrupted action are not faults, but healing undoes them in the same way.
   const isOnlyFromActions = journal.every(({ drill }) => drill === 'action');
   const note = state.note === null ? [] : wrap(sanitizeText(state.note.text), columns - 4).slice(0, 3);
-  const texts = [
-    ...(leaving ? [quitWaitText(model)] : []),
-    ...(unhealedCount === 0
-      ? []
-      : isOnlyFromActions
-        ? [
-            `${plural(unhealedCount, 'change')} left unfinished: H puts ${unhealedCount === 1 ? 'it' : 'them'} right, then begin anew`,
-          ]
-        : [
-            `${plural(unhealedCount, 'fault')} ${progress === null ? 'left from an earlier run' : 'still there'}: H heals`,
-          ]),
-  ];
+  const unhealed = isOnlyFromActions
+    ? `${plural(unhealedCount, 'unfinished change')}: press H to undo, then run the action again`
+    : `${plural(unhealedCount, 'unhealed fault')}${progress === null ? ' from an earlier run' : ''}: press H to heal`;
+  const texts = [...(leaving ? [quitWaitText(model)] : []), ...(unhealedCount === 0 ? [] : [unhealed])];
   const line = (text: string, mark: TextSpan = levelMark('degraded')): string =>
     ` ${paintLine([mark, span(` ${text}`, 'strong')], columns - 2, theme)} `;
   const noteMark = state.note?.trouble === true ? levelMark('degraded') : span('›');
@@ -105,15 +88,18 @@ function footerOf(model: ScreenModel): string {
   const room = columns - 5 - (problem === null ? 0 : widthOf(problem) + 1);
   const before: Spans = [
     span('/', 'strong'),
-    span(truncateStart(sanitizeText(typed, 4_000), Math.max(8, room)), state.typing === 'anew' ? 'picked' : 'plain'),
+    span(
+      truncateStart(sanitizeText(typed, 4_000), Math.max(8, room)),
+      state.typing === 'replace' ? 'inverse' : 'plain',
+    ),
     span('▏'),
     ...(problem === null ? [] : [span(` ${problem}`, 'strong')]),
   ];
   return footerLine(scopes, offered, columns, theme, before);
 }
 
-/** While the screen is held, the key that resumes it has the highest priority in the footer. */
-const resumeHint = { priority: 101, label: 'go on' };
+/** While the display is paused, the key that resumes it has the highest priority in the footer. */
+const resumeHint = { priority: 101, label: 'resume' };
 
 /** Whether a layer offers a choice, and so needs the move hint. Scrollable text shows its own scroll hint. */
 function hasChoices(top: Layer | undefined): boolean {
@@ -126,20 +112,20 @@ function searchNote({ logs }: ScreenModel, typed: string): string | null {
   const search = logs?.logs.finder.state ?? null;
   if (search === null || search.pattern !== typed) return null;
   if (search.trouble !== null) return search.trouble;
-  const found = search.hits === 1 ? '1 hit' : `${count(search.hits)} hits`;
+  const found = search.hits === 1 ? '1 match' : `${count(search.hits)} matches`;
   return search.caughtUp ? found : `${found} so far`;
 }
 
 function tooSmall({ columns, rows, theme }: ScreenModel): readonly string[] {
   const texts = [
-    `paws-top needs ${minTerminalSize.columns}×${minTerminalSize.rows}`,
+    `paws-top requires ${minTerminalSize.columns}×${minTerminalSize.rows}`,
     `this terminal is ${columns}×${rows}`,
-    'make it larger, or q to quit',
+    'resize it or press q to quit',
   ];
   const first = Math.max(0, Math.floor((rows - texts.length) / 2));
   return Array.from({ length: rows }, (_, row) => {
     const text = texts[row - first] ?? '';
-    const unhealedCount = Math.max(0, Math.floor((columns - text.length) / 2));
-    return theme.encode(paintLine([span(' '.repeat(unhealedCount)), span(text)], columns, theme));
+    const indent = Math.max(0, Math.floor((columns - text.length) / 2));
+    return theme.encode(paintLine([span(' '.repeat(indent)), span(text)], columns, theme));
   });
 }

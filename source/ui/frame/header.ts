@@ -2,7 +2,7 @@ import { bytes, duration, percent } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
 import type { StackView } from '../../monitor/types.ts';
 import { clustersIn, describeStackSize } from '../../stack/clusters.ts';
-import type { Level, Reason, Report } from '../../stack/report.ts';
+import type { Reason, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import { levelMark, levelSpans, viewAgeMs } from '../../systems/kit/pane.ts';
 import type { System } from '../../systems/system.ts';
@@ -25,10 +25,10 @@ export type HeaderOptions = {
 
 /** Draws the first line: verdict, stack, remaining tolerance, resource usage and time. */
 export function headerLine(view: StackView | null, options: HeaderOptions, theme: Theme): string {
-  const { columns, time: marksOfTime } = options;
-  const time = timeOfDay(marksOfTime);
-  const past = pastMarks(marksOfTime);
-  const records = recordMarks(marksOfTime);
+  const { columns, time: timeMarks } = options;
+  const time = timeOfDay(timeMarks);
+  const past = pastMarks(timeMarks);
+  const records = recordMarks(timeMarks);
   const width = columns - 2;
   const line = (left: Spans, right: Spans) => ` ${paintLeftAndRight(left, right, width, theme)} `;
   if (view === null) return line([span('paws-top', 'strong'), span('  looking for the stack', 'faint')], time);
@@ -38,8 +38,8 @@ export function headerLine(view: StackView | null, options: HeaderOptions, theme
     pick(options.doing) ?? [],
     pick(records) ?? [],
     pick(past) ?? [],
-    options.holding ? [span(' HELD ', 'picked'), span(` ${duration(marksOfTime.clock - view.snapshot.at)}`)] : [],
-    options.refreshing ? [span('asking', 'strong')] : [],
+    options.holding ? [span(' PAUSED ', 'inverse'), span(` ${duration(timeMarks.clock - view.snapshot.at)}`)] : [],
+    options.refreshing ? [span('polling', 'strong')] : [],
   ];
   const marks = [...marksWith((wordings) => wordings[0]), options.readOnly ? [span('read-only', 'faint')] : []];
   const shorter = marksWith((wordings) => wordings[1] ?? wordings[0]);
@@ -47,50 +47,53 @@ export function headerLine(view: StackView | null, options: HeaderOptions, theme
   const verdict = levelSpans(report.verdict.level);
   const stack: Spans = [span(sanitizeText(report.stack), 'strong')];
   const profile: Spans = report.profile === null ? [] : [span(sanitizeText(report.profile))];
-  const amount: Spans = [span(describeStackSize(report))];
-  const whole = joinSpans([stack, profile, amount], ' · ');
+  const whole = joinSpans([stack, profile, [span(describeStackSize(report))]], ' · ');
   const right = [...marks, usageSpans(report), time];
 
-  // The least important parts are dropped first.
+  // The least important parts are dropped first. Each layout is tried with each wording of the tolerance.
+  const tolerance = toleranceWordings(report, 'all');
+  const [long = [], shared = []] = tolerance;
+  const wideLayouts = [
+    { label: whole, right },
+    { label: joinSpans([stack, profile], ' · '), right },
+    { label: [], right },
+    { label: stack, right: [...marks, time] },
+  ];
+  const endings = [[...marks, time], marks, [...shorter, time], shorter, [...brief, time], brief];
   const candidates: { left: Spans[]; right: Spans[] }[] = [
-    { left: [verdict, whole, toleranceSpans(report)], right },
-    { left: [verdict, joinSpans([stack, profile], ' · '), toleranceSpans(report)], right },
-    { left: [verdict, toleranceSpans(report)], right },
-    { left: [verdict, stack, toleranceSpans(report)], right: [...marks, time] },
-    ...[toleranceSpans(report), unhealthyToleranceSpans(report), []].flatMap((left) =>
-      [[...marks, time], marks, [...shorter, time], shorter, [...brief, time], brief].map((end) => ({
-        left: [verdict, left],
-        right: end,
-      })),
+    ...wideLayouts.flatMap(({ label, right }) =>
+      [long, shared].map((text) => ({ left: [verdict, label, text], right })),
+    ),
+    ...[tolerance, toleranceWordings(report, 'unhealthy'), [[]]].flatMap((wordings) =>
+      endings.flatMap((right) => wordings.map((text) => ({ left: [verdict, text], right }))),
     ),
   ];
-  const widthOf = ({ left, right: end }: (typeof candidates)[number]) =>
-    spansWidth(joinSpans(left, '   ')) + spansWidth(joinSpans(end, '  ')) + 2;
-  const chosen = candidates.find((candidate) => widthOf(candidate) <= width) ?? {
-    left: [verdict],
-    right: [past.at(-1) ?? [], time],
-  };
+  const fits = ({ left, right }: (typeof candidates)[number]) =>
+    spansWidth(joinSpans([joinSpans(left, '   '), ...right], '  ')) <= width;
+  const chosen = candidates.find(fits) ?? { left: [verdict], right: [past.at(-1) ?? [], time] };
   return line(joinSpans(chosen.left, '   '), joinSpans(chosen.right, '  '));
 }
 
-/** Shows how many members each system can still lose at once: `etcd −1  pg −1`. Zero is a warning only if it is not ok. */
-function toleranceSpans(report: Report, only?: (level: Level) => boolean): Spans {
-  const shown = systemNames.flatMap((kind): Spans[] => {
-    const { short = kind, canLose }: System = systems[kind];
-    const parts = clustersIn(report, kind).map((cluster) => cluster.report);
-    const verdict = worstLevelOf(parts.map((part) => ({ level: part.verdict })));
-    if (parts.length === 0 || only?.(verdict) === false) return [];
-    if (verdict === 'down') return [[span(`${short} `, 'faint'), span('✖', 'bad')]];
-    if (verdict === 'unknown') return [[span(`${short} `, 'faint'), span('?', 'warning')]];
+/**
+ * Shows how many members each system can still lose, as alternative wordings, longest first: `etcd can lose 1  pg can
+ * lose 1`, then `can lose: etcd 1  pg 1`. Zero is a warning only if the system is not ok.
+ */
+function toleranceWordings(report: Report, include: 'all' | 'unhealthy'): readonly Spans[] {
+  const entries = systemNames.flatMap((system) => {
+    const { short: name = system, canLose }: System = systems[system];
+    const clusters = clustersIn(report, system).map((cluster) => cluster.report);
+    const level = worstLevelOf(clusters.map(({ verdict }) => ({ level: verdict })));
+    if (clusters.length === 0 || (include === 'unhealthy' && level === 'ok')) return [];
+    if (level === 'down' || level === 'unknown') return { name, value: levelMark(level), isCount: false };
     if (canLose === undefined) return [];
-    const spare = Math.min(...parts.map(canLose));
-    return [[span(`${short} `, 'faint'), span(`−${spare}`, spare === 0 && verdict !== 'ok' ? 'warning' : 'plain')]];
+    const spare = Math.min(...clusters.map(canLose));
+    return { name, value: span(String(spare), spare === 0 && level !== 'ok' ? 'warning' : 'plain'), isCount: true };
   });
-  return joinSpans(shown, '  ');
+  const listed = (verb: string) =>
+    entries.map(({ name, value, isCount }) => [span(`${name} ${isCount ? verb : ''}`, 'faint'), value]);
+  const label = entries.some(({ isCount }) => isCount) ? [span('can lose: ', 'faint')] : [];
+  return [joinSpans(listed('can lose '), '  '), ...['  ', ' '].map((gap) => [...label, ...joinSpans(listed(''), gap)])];
 }
-
-/** Shows the tolerance of unhealthy systems only, for narrow screens. */
-const unhealthyToleranceSpans = (report: Report): Spans => toleranceSpans(report, (level) => level !== 'ok');
 
 function usageSpans({ containers, engine }: Report): Spans {
   const sum = (values: readonly (number | null)[]) =>
@@ -106,7 +109,7 @@ function usageSpans({ containers, engine }: Report): Spans {
   ];
 }
 
-/** Draws up to `most` reasons why the stack is not ok, worst first. The last line shows how many more there are. */
+/** Draws up to `maxLines` reasons why the stack is not ok, worst first. The last line shows how many more there are. */
 export function reasonLines(
   view: StackView | null,
   columns: number,
@@ -134,10 +137,10 @@ export function verdictReasonsOf(view: StackView, now: number): readonly Reason[
   const why = engine.error === undefined ? '' : `: ${engine.error}`;
   const text =
     engine.version === null
-      ? `trying again: ${engine.error ?? 'no container engine has answered yet'}`
-      : `engine lost ${duration(lost)} ago, reconnecting${why}`;
+      ? `retrying: ${engine.error ?? 'the container engine has not answered yet'}`
+      : `lost the engine connection ${duration(lost)} ago, reconnecting${why}`;
   return [
-    { system: 'engine', level: 'unknown', text },
+    { system: 'engine', code: 'engine.unreachable', level: 'unknown', text },
     ...verdict.reasons.filter((reason) => reason.system !== 'engine'),
   ];
 }

@@ -1,22 +1,21 @@
 import type { WriteLane } from '../../systems/kit/drills/types.ts';
 import { type Spans, span, type TextSpan } from '../../text/spans.ts';
 
+const acked = span('█', 'good');
+const partial = span('▄', 'warning');
+const failed = span('✖', 'bad');
+const unknown = span('?', 'warning');
+const idle = span('·', 'faint');
+const fault = span('│', 'strong');
+
 /** The glyphs of a lane (a strip of write outcomes over time), with labels for wide and narrow screens. */
 export const laneLegend: readonly (readonly [TextSpan, wide: string, narrow: string])[] = [
-  [span('█', 'good'), 'acknowledged', 'acked'],
-  [span('▄', 'warning'), 'only some', 'some'],
-  [span('✖', 'bad'), 'failed', 'failed'],
-  [span('?', 'warning'), 'outcome unknown', 'unknown'],
-  [span('·', 'faint'), 'none', 'none'],
-  [span('│', 'strong'), 'the fault', 'fault'],
-];
-const [acked, some, failed, unknown, nothing, fault] = laneLegend.map(([glyph]) => glyph) as [
-  TextSpan,
-  TextSpan,
-  TextSpan,
-  TextSpan,
-  TextSpan,
-  TextSpan,
+  [acked, 'acknowledged', 'acked'],
+  [partial, 'partly failed', 'partial'],
+  [failed, 'failed', 'failed'],
+  [unknown, 'outcome unknown', 'unknown'],
+  [idle, 'no writes', 'none'],
+  [fault, 'fault injected', 'fault'],
 ];
 
 type Slice = { readonly acked: number; readonly failed: number; readonly indeterminate: number };
@@ -66,6 +65,6 @@ function grouped(slices: readonly Slice[], size: number): Slice[] {
 }
 
 function glyphOf(slice: Slice): TextSpan {
-  if (slice.acked > 0) return slice.failed + slice.indeterminate > 0 ? some : acked;
-  return slice.failed > 0 ? failed : slice.indeterminate > 0 ? unknown : nothing;
+  if (slice.acked > 0) return slice.failed + slice.indeterminate > 0 ? partial : acked;
+  return slice.failed > 0 ? failed : slice.indeterminate > 0 ? unknown : idle;
 }

@@ -60,13 +60,13 @@ export function drawLayers(model: ScreenModel, body: ScreenArea): RenderedScreen
       const menu = actionsMenu(top, offers, model, Math.min(maxLines, maxMenuLines));
       return over(beneathActions(model.state), menu.lines, { lines: menu.choices, offers }, menu.choiceAt);
     }
-    case 'action-ask':
+    case 'action-input':
     case 'action':
     case 'action-progress': {
       const panel =
         top.kind === 'action'
           ? actionDialog(top, model, body.lines)
-          : top.kind === 'action-ask'
+          : top.kind === 'action-input'
             ? actionInputDialog(top, model, body.lines)
             : progressPanel(top, model, body.lines);
       return over(beneathActions(model.state), panel.lines, { lines: panel.all, page: panel.page }, panel.choiceAt);

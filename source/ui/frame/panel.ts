@@ -30,7 +30,7 @@ type Content = {
   readonly foot: readonly PanelLine[];
 };
 
-/** Draws the title, body and footer in at most `room` lines. A body that does not fit is shown from `top`. */
+/** Draws the title, body and footer in at most `maxLines` lines. A body that does not fit is shown from `top`. */
 export function panelOf({ title, text, top, foot }: Content, { columns, theme }: ScreenModel, maxLines: number): Panel {
   const inner = columns - 4;
   const page = Math.max(1, maxLines - 2 - foot.length);

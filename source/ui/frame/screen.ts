@@ -17,7 +17,7 @@ export type LazyUiParts = {
 
 /** All input needed to draw a frame. The same model always produces the same lines. */
 export type ScreenModel = LazyUiParts & {
-  /** The latest view, or the frozen one while the screen is held. Null until the first view arrives. */
+  /** The latest view, or the frozen one while the display is paused. Null until the first view arrives. */
   readonly view: StackView | null;
   readonly state: UiState;
   readonly columns: number;
@@ -37,16 +37,14 @@ export type ScreenModel = LazyUiParts & {
   readonly theme: Theme;
   /** True while quitting waits for a drill to be healed or for an action to reach a safe point. */
   readonly leaving: boolean;
-  /** Null if drills are unavailable. */
+  /** This and the following fields are null if the feature is unavailable. */
   readonly drills: DrillsModel | null;
-  /** Null if actions are unavailable. */
   readonly actions: ActionsModel | null;
   readonly connections: readonly ConnectionString[] | null;
   readonly doctor: Pick<Doctor, 'latest' | 'doing'> | null;
   readonly sessions?: SessionsState | null;
 };
 
-/** The playback state of a recording. */
 export type PlayModel = Pick<PlaybackControls, 'name' | 'speed'> & TimePosition;
 
 export type DrillsModel = {

@@ -30,19 +30,12 @@ export function drawScrollable(
     ...(filter === '' ? [] : [span('filter ', 'faint'), span(`${sanitizeText(filter)} `, 'strong')]),
     ...(last > 0 ? [span(`${from + 1}–${from + shown.length} of ${lines.length}`, 'faint')] : []),
   ];
-  const painted = shown.map((line, row) =>
-    (from + row >= picked.from && from + row < picked.to ? paintSelectedLine : paintLine)(
-      line,
-      inside.columns,
-      model.theme,
-    ),
-  );
+  const painted = shown.map((line, row) => {
+    const isSelected = from + row >= picked.from && from + row < picked.to;
+    return (isSelected ? paintSelectedLine : paintLine)(line, inside.columns, model.theme);
+  });
   return {
-    lines: frameLines(
-      { frame, columns: body.columns, lines: body.lines, focused: true, title, corner },
-      painted,
-      model.theme,
-    ),
+    lines: frameLines({ ...body, frame, focused: true, title, corner }, painted, model.theme),
     shown: {
       ...emptyLayout,
       lines: lines.length,

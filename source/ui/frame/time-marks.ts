@@ -1,7 +1,8 @@
 import { bytes, duration, elapsed } from '../../base/format.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sanitizeText } from '../../text/text.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
+import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
+import type { PlayModel } from './screen.ts';
 
 /** The displayed time and the recording state, as shown in the header. */
 export type TimeMarks = {
@@ -11,12 +12,7 @@ export type TimeMarks = {
   readonly clock: number;
   /** Whether the displayed moment is in the history of a live stack. */
   readonly past: boolean;
-  readonly play: {
-    readonly name: string;
-    readonly speed: number;
-    readonly moves: boolean;
-    readonly range: { readonly from: number; readonly to: number } | null;
-  } | null;
+  readonly play: Pick<PlayModel, 'name' | 'speed' | 'moves' | 'range'> | null;
   readonly recorded: { readonly since: number; readonly bytes: number } | null;
 };
 
@@ -24,19 +20,19 @@ export type TimeMarks = {
 export function pastMarks({ at, clock: now, past, play }: TimeMarks): readonly Spans[] {
   if (play !== null) {
     const { range, moves } = play;
-    const stoppedLabel = range !== null && at >= range.to ? ' ended' : ' stopped';
+    const stoppedLabel = range !== null && at >= range.to ? ' ended' : ' paused';
     // When playback is stopped, show the speed only if it is not 1x.
     const pace = moves || play.speed !== 1 ? ` ${play.speed}x` : '';
     const playbackState: Spans = [...(moves ? [] : [span(stoppedLabel, 'strong')]), span(pace)];
-    const brief: Spans = [span(' REPLAY ', 'picked'), ...playbackState];
-    const named: Spans = [span(` REPLAY ${sanitizeText(play.name, 40)} `, 'picked'), ...playbackState];
+    const brief: Spans = [span(' REPLAY ', 'inverse'), ...playbackState];
+    const named: Spans = [span(` REPLAY ${sanitizeText(play.name, 40)} `, 'inverse'), ...playbackState];
     if (range === null) return [named, brief];
     const position = span(` ${elapsed(at - range.from)} of ${elapsed(range.to - range.from)}`, 'faint');
     return [[...named, position], [...brief, position], brief];
   }
   if (!past) return [];
-  const mark = span(` PAST ${formatTimeOfDay(at)} `, 'picked');
-  return [[mark, span(` −${elapsed(now - at)}`)], [mark]];
+  const mark = span(` PAST ${formatTimeOfDay(at)} `, 'inverse');
+  return [[mark, span(` ${elapsed(now - at)} ago`)], [mark]];
 }
 
 /** Returns the REC indicator as alternative wordings, longest first. Empty if not recording. */
@@ -50,9 +46,6 @@ export function recordMarks({ clock: now, recorded }: TimeMarks): readonly Spans
 export function timeOfDay({ at, clock: now, past, play }: TimeMarks): Spans {
   if (past) return [];
   if (play === null) return [span(formatTimeOfDay(now))];
-  const day = new Date(at);
-  const date = [day.getFullYear(), day.getMonth() + 1, day.getDate()].map((part) => String(part).padStart(2, '0'));
-  return day.toDateString() === new Date(now).toDateString()
-    ? [span(formatTimeOfDay(at))]
-    : [span(`${date.join('-')} `, 'faint'), span(formatTimeOfDay(at))];
+  const date = formatDate(at);
+  return [...(date === formatDate(now) ? [] : [span(`${date} `, 'faint')]), span(formatTimeOfDay(at))];
 }

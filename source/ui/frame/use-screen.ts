@@ -116,7 +116,7 @@ export function useScreen(props: ScreenProps): {
       for (const cleanup of cleanups) cleanup?.();
     };
   }, [hands]);
-  // biome-ignore lint/correctness/useHookAtTopLevel: there are always the same ones, in the same order
+  // biome-ignore lint/correctness/useHookAtTopLevel: the effects and their order never change
   for (const effects of hands) effects.useFrame?.({ state: storedState, shown: drawn.shown });
   return { ...made, drawn };
 }

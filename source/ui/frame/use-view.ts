@@ -1,7 +1,7 @@
 import { useEffect, useReducer, useRef, useSyncExternalStore } from 'react';
 import type { MonitorStore, StackView } from '../../monitor/types.ts';
 
-/** Returns the latest view or, while the screen is held, the view from when the hold began. */
+/** Returns the latest view or, while the display is paused, the view from when the pause began. */
 export function useView(store: MonitorStore, holding: boolean): StackView | null {
   const latest = useSyncExternalStore(store.subscribe, store.get);
   const held = useRef<StackView | null>(null);

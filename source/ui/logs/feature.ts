@@ -7,31 +7,17 @@ import { useLogFrames, useRedrawOnSearchResult } from './use-log-frames.ts';
 
 const logKeyHandler: KeyHandler<LogIntent> = { there: ({ logs }) => logs, enabled: isLogEnabled, reduce: reduceLog };
 
+/** The log intents that take no argument. */
+// biome-ignore format: one name per line adds nothing
+export const simpleLogIntents = [
+  'logs', 'log-jump', 'log-follow', 'log-stamps', 'log-wrap', 'log-raw', 'log-ansi', 'log-only', 'log-levels',
+  'log-services', 'log-time', 'log-marker', 'log-clear', 'log-mark', 'log-copy', 'log-save', 'toggle', 'all',
+] as const;
+const logIntents: readonly LogIntent['ui'][] = [...simpleLogIntents, 'log-hit', 'log-context', 'log-shift'];
+
 /** Shows the logs of the selected service, or of all services. */
 export const logsFeature: Feature = {
-  keys: {
-    'log-hit': logKeyHandler,
-    'log-context': logKeyHandler,
-    'log-shift': logKeyHandler,
-    logs: logKeyHandler,
-    'log-jump': logKeyHandler,
-    'log-follow': logKeyHandler,
-    'log-stamps': logKeyHandler,
-    'log-wrap': logKeyHandler,
-    'log-raw': logKeyHandler,
-    'log-ansi': logKeyHandler,
-    'log-only': logKeyHandler,
-    'log-levels': logKeyHandler,
-    'log-services': logKeyHandler,
-    'log-time': logKeyHandler,
-    'log-marker': logKeyHandler,
-    'log-clear': logKeyHandler,
-    'log-mark': logKeyHandler,
-    'log-copy': logKeyHandler,
-    'log-save': logKeyHandler,
-    toggle: logKeyHandler,
-    all: logKeyHandler,
-  } satisfies Record<LogIntent['ui'], KeyHandler<LogIntent>>,
+  keys: Object.fromEntries(logIntents.map((ui) => [ui, logKeyHandler])),
   scopes: {
     log: (_, { typing }) => (typing ? ['text', 'log', 'list', 'global'] : ['log', 'list', 'global']),
     'log-levels': () => ['dialog', 'list', 'global'],

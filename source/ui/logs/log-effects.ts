@@ -4,7 +4,7 @@ import type { Intent } from '../../keys/types.ts';
 import { isSelected } from '../../logs/source-names.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
 import type { LogLineId, LogPipeline } from '../../logs/types.ts';
-import type { StackView } from '../../monitor/types.ts';
+import type { FeatureContext } from '../feature.ts';
 import { closeTop, type ScreenLayout, type UiState } from '../layers.ts';
 import { formatTimeOfDay } from '../overview/timeline.ts';
 import { logsModel } from './log.ts';
@@ -25,16 +25,10 @@ import {
   withPromptError,
 } from './state-logs.ts';
 
-type LogEffectsContext = {
+type LogEffectsContext = Pick<FeatureContext, 'view' | 'state' | 'change' | 'write' | 'env'> & {
   readonly logs: LogPipeline;
-  readonly view: () => StackView | null;
-  readonly state: () => UiState;
-  readonly change: (next: UiState) => void;
   /** Epoch ms. */
   readonly now: () => number;
-  /** Writes directly to the terminal, bypassing the renderer. */
-  readonly write: (sequence: string) => void;
-  readonly env: Readonly<Record<string, string | undefined>>;
   /** The directory that relative file paths are resolved against. */
   readonly folder?: () => string;
 };
@@ -55,47 +49,47 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
   const showMessage = (text: string): void => change(withLogMessage(state(), text));
 
   /** Returns the marked lines that are still in the buffer, in log order. Null if no line is marked. */
-  const markedLines = (openLogs: LogPipeline): readonly LogLineId[] | null => {
+  const markedLines = (): readonly LogLineId[] | null => {
     const marked = logOf(state())?.marked ?? [];
     if (marked.length === 0) return null;
     return marked
-      .map((id) => ({ id, position: openLogs.buffer.positionOf(id) }))
+      .map((id) => ({ id, position: logs.buffer.positionOf(id) }))
       .filter((line): line is { id: LogLineId; position: number } => line.position !== null)
       .sort((a, b) => a.position - b.position)
       .map(({ id }) => id);
   };
 
   const noLinesMessage = (verb: string): string =>
-    (logOf(state())?.marked.length ?? 0) > 0 ? 'the marked lines have fallen out' : `there is no line to ${verb}`;
+    (logOf(state())?.marked.length ?? 0) > 0 ? 'the marked lines are no longer in the buffer' : `no lines to ${verb}`;
 
-  const copy = (openLogs: LogPipeline, shown: ScreenLayout): void => {
+  const copy = (shown: ScreenLayout): void => {
     const cursor = shown.log?.step(logOf(state())?.cursor ?? null, 0) ?? null;
-    const chosen = markedLines(openLogs) ?? (cursor === null ? [] : [cursor]);
+    const chosen = markedLines() ?? (cursor === null ? [] : [cursor]);
     if (chosen.length === 0) {
       showMessage(noLinesMessage('copy'));
       return;
     }
-    const texts = chosen.map(({ slot }) => openLogs.buffer.text(slot));
+    const texts = chosen.map(({ slot }) => logs.buffer.text(slot));
     const clipping = fitToClipboard(texts);
     const size = bytes(Buffer.byteLength(clipping.text));
     showMessage(
       clipping.cut
-        ? `copied only ${size}, ${count(clipping.lines)} of ${plural(chosen.length, 'line')}: a terminal takes no more`
-        : `copied ${chosen.length === 1 ? 'the line' : `${count(chosen.length)} lines`}, ${size}, to the terminal's clipboard`,
+        ? `clipboard limit reached: copied ${count(clipping.lines)} of ${plural(chosen.length, 'line')} (${size})`
+        : `copied ${chosen.length === 1 ? '1 line' : `${count(chosen.length)} lines`} (${size}) to the clipboard`,
     );
     void setClipboard(clipping.text, env, write);
   };
 
-  const save = (openLogs: LogPipeline, shown: ScreenLayout, typed: string): void => {
+  const save = (shown: ScreenLayout, typed: string): void => {
     const path = resolveTypedPath(typed, folder(), env.HOME ?? homedir());
-    const slots = markedLines(openLogs)?.map(({ slot }) => slot) ?? shown.log?.slots() ?? [];
+    const slots = markedLines()?.map(({ slot }) => slot) ?? shown.log?.slots() ?? [];
     if (slots.length === 0) {
       change(withLogMessage(closeTop(state()), noLinesMessage('save')));
       return;
     }
     change(withLogMessage(closeTop(state()), `saving to ${path} …`));
-    const sources = openLogs.following.sources.map(({ source }) => source);
-    saveLines(path, copyLines(slots, openLogs.buffer, path), sources)
+    const sources = logs.following.sources.map(({ source }) => source);
+    saveLines(path, copyLines(slots, logs.buffer, path), sources)
       .then((saved) => `saved ${count(slots.length)} line${slots.length === 1 ? '' : 's'} to ${saved}`)
       .catch((error: unknown) => describeSaveError(error, path))
       .then(showMessage);
@@ -106,7 +100,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     const moment = parseTimeInput(typed, now());
     if (top?.kind !== 'log-time') return;
     if (moment === null || shown.log === null) {
-      change(withPromptError(state(), top, 'a time is 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
+      change(withPromptError(state(), top, 'invalid time; use 21:04, 21:04:11, 10m, 1h30m or 2026-11-23T21:04:11'));
       return;
     }
     change(scrollToTime(closeTop(state()), moment.ms, shown.log));
@@ -115,7 +109,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
   /** Scrolls the log to a time, or as close to it as the buffered lines allow. */
   const scrollToTime = (before: UiState, ms: number, shown: LogLayout): UiState => {
     const line = shown.at(ms);
-    if (line === null) return withLogMessage(before, `nothing is kept from ${formatTimeOfDay(ms)} on`);
+    if (line === null) return withLogMessage(before, `no log lines at or after ${formatTimeOfDay(ms)}`);
     return withLog({ ...moveToLogLine(before, line, shown), logGoal: null }, { said: startsLaterMessage(shown, ms) });
   };
 
@@ -123,7 +117,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
   const startsLaterMessage = (shown: LogLayout, ms: number): string | null => {
     const first = shown.first();
     const oldest = first === null ? null : shown.ms(first);
-    return oldest !== null && oldest > ms ? `what is kept begins at ${formatTimeOfDay(oldest)}` : null;
+    return oldest !== null && oldest > ms ? `the log buffer starts at ${formatTimeOfDay(oldest)}` : null;
   };
 
   const jump = (shown: ScreenLayout): void => {
@@ -135,7 +129,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
     const line = shown.log?.step(log.cursor, 0) ?? null;
     const ms = (line === null ? null : shown.log?.ms(line)) ?? now();
     const next = selectNearestEvent(state(), view()?.events ?? [], ms);
-    if (next === null) showMessage('there is no event on the timeline yet');
+    if (next === null) showMessage('the timeline has no events yet');
     else change(next);
   };
 
@@ -163,7 +157,7 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
           if (search === null || search.caughtUp) return false;
           const next = reduceLog(withoutLogMessage(state()), intent, shown);
           const message = logOf(next)?.said ?? null;
-          change(message === null ? next : withLogMessage(next, `${message} yet`));
+          change(message === null ? next : withLogMessage(next, `${message} (still searching)`));
           return true;
         }
         case 'log-levels':
@@ -171,20 +165,20 @@ export function logEffects({ logs, view, state, change, now, write, env, folder 
           return false;
         case 'log-marker':
           logs.mark(`marker ${formatTimeOfDay(now(), true)}`);
-          showMessage('marker set after the newest line');
+          showMessage('marker added after the newest line');
           return true;
         case 'log-clear':
           logs.buffer.clear();
-          change(withLog({ ...state(), logGoal: null }, { cursor: null, top: null, marked: [], said: 'cleared' }));
+          change(withLog({ ...state(), logGoal: null }, { cursor: null, top: null, marked: [], said: 'log cleared' }));
           return true;
         case 'log-copy':
-          copy(logs, shown);
+          copy(shown);
           return true;
         case 'log-save':
           change(openSavePrompt(state(), proposedPath(now(), folder(), tmpdir())));
           return true;
         case 'accept':
-          if (top?.kind === 'log-save') save(logs, shown, top.typed);
+          if (top?.kind === 'log-save') save(shown, top.typed);
           else if (top?.kind === 'log-time') goTo(shown, top.typed);
           else return false;
           return true;

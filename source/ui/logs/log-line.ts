@@ -76,7 +76,7 @@ export function lineRows(
     const spans = index === 0 ? before : blank;
     if (!flags.cursor) return paintLine(spans, gutter.columns, theme) + text;
     const written = spans.map((part) => part.text).join('');
-    return theme.paint.picked(written + ' '.repeat(Math.max(0, gutter.columns - widthOf(written)))) + text;
+    return theme.paint.inverse(written + ' '.repeat(Math.max(0, gutter.columns - widthOf(written)))) + text;
   });
 }
 
@@ -127,5 +127,5 @@ function noteRow(slot: number, flags: LineFlags, { buffer, gutter, theme, column
     span(` ${rule}`, 'faint'),
   ];
   if (!flags.cursor) return paintLine(spans, columns, theme);
-  return theme.paint.picked(paintLine([span(spans.map((part) => part.text).join(''))], columns, theme));
+  return theme.paint.inverse(paintLine([span(spans.map((part) => part.text).join(''))], columns, theme));
 }

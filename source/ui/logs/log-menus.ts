@@ -1,5 +1,5 @@
 import { sourceName } from '../../logs/source-names.ts';
-import { type LogPipeline, type LogSourceState, logLevels } from '../../logs/types.ts';
+import { type LogPipeline, logLevels } from '../../logs/types.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
 import { type Menu, menuOf } from '../frame/menu.ts';
@@ -10,14 +10,13 @@ import { logOf } from './state-logs.ts';
 export const togglesMenu = (layer: TogglesLayer, logs: LogPipeline, model: ScreenModel, maxLines: number): Menu =>
   layer.kind === 'log-levels' ? levelsMenu(layer, model, maxLines) : servicesMenu(layer, logs, model, maxLines);
 
-/** Draws the menu for showing or hiding log levels. */
 function levelsMenu(layer: TogglesLayer, model: ScreenModel, maxLines: number): Menu {
   const on = logOf(model.state)?.levels ?? null;
   const rows = logLevels.map((level): [Spans, Spans] => [
     [...checkbox(on === null || on.includes(level)), span(padToWidth(level, 10))],
-    [span(level === 'info' ? 'and lines that say no level' : '', 'faint')],
+    [span(level === 'info' ? 'includes lines without a level' : '', 'faint')],
   ]);
-  const enterEffect = `only ${logLevels[layer.index] ?? ''}${layer.index + 1 < logLevels.length ? ' and worse' : ''}`;
+  const enterEffect = `only ${logLevels[layer.index] ?? ''}${layer.index + 1 < logLevels.length ? ' and above' : ''}`;
   return menuOf(titleOf('Levels', layer, enterEffect), rows, layer.index, model, maxLines, '');
 }
 
@@ -25,10 +24,7 @@ function levelsMenu(layer: TogglesLayer, model: ScreenModel, maxLines: number): 
 function servicesMenu(layer: TogglesLayer, logs: LogPipeline, model: ScreenModel, maxLines: number): Menu {
   const on = logOf(model.state)?.services ?? null;
   const names = servicesOf(logs);
-  const states = new Map<string, LogSourceState['state']>();
-  for (const { source, state } of logs.following.sources) {
-    states.set(sourceName(source), state);
-  }
+  const states = new Map(logs.following.sources.map(({ source, state }) => [sourceName(source), state]));
   const stateLabel = (name: string) => {
     const state = states.get(name) ?? 'waiting';
     // The state of a service that is not being streamed is unknown.
@@ -39,14 +35,7 @@ function servicesMenu(layer: TogglesLayer, logs: LogPipeline, model: ScreenModel
     [span(stateLabel(name), 'faint')],
   ]);
   const enterEffect = `only ${sanitizeText(names[layer.index] ?? '')}`;
-  return menuOf(
-    titleOf('Services', layer, enterEffect),
-    rows,
-    layer.index,
-    model,
-    maxLines,
-    'no container is known yet',
-  );
+  return menuOf(titleOf('Services', layer, enterEffect), rows, layer.index, model, maxLines, 'no containers yet');
 }
 
 /** Returns the sorted service names of all known log sources. */
@@ -56,16 +45,15 @@ export const servicesOf = ({ following }: LogPipeline): readonly string[] =>
   );
 
 const streamStateLabels = {
-  reading: 'reading what there is',
+  reading: 'loading',
   following: 'following',
   waiting: 'not running',
-  lost: 'lost',
+  lost: 'disconnected',
 } as const;
 
 const checkbox = (on: boolean): Spans => [span(on ? '[x] ' : '[ ] ', on ? 'strong' : 'faint')];
 
 const titleOf = (name: string, { changed }: TogglesLayer, enterEffect: string): Spans => [
   span(name, 'strong'),
-  span(' ── ', 'faint'),
-  span(changed ? 'Enter closes' : `Enter shows ${enterEffect}`, 'faint'),
+  span(changed ? ' ── Enter closes the menu' : ` ── Enter shows ${enterEffect}`, 'faint'),
 ];

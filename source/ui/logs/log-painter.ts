@@ -37,9 +37,9 @@ type Cache = { readonly theme: Theme; readonly signature: string; readonly lines
 const caches = new WeakMap<LogBuffer, Cache>();
 
 export function painterFor(buffer: LogBuffer, finder: LogFinder, options: PainterOptions): LogPainter {
-  const { look, theme, columns, rows: most, shift } = options;
+  const { look, theme, columns, rows: maxRows, shift } = options;
   const pattern = finder.state?.trouble === null ? finder.state.pattern : null;
-  const signature = JSON.stringify([look.wrap, look.raw, look.ansi, columns, most, shift, pattern]);
+  const signature = JSON.stringify([look.wrap, look.raw, look.ansi, columns, maxRows, shift, pattern]);
   let cache = caches.get(buffer);
   if (cache === undefined || cache.theme !== theme || cache.signature !== signature) {
     cache = { theme, signature, lines: new Map() };
@@ -51,8 +51,8 @@ export function painterFor(buffer: LogBuffer, finder: LogFinder, options: Painte
     const { seq } = buffer.idOf(slot);
     const cached = lines.get(slot);
     if (cached?.seq === seq) return cached;
-    const shown = logDisplayTextOf(buffer, slot, look, look.wrap ? columns * most : columns + shift);
-    const rows = look.wrap ? wrappedRows(shown, columns, most) : [shiftedRow(shown, columns, shift)];
+    const shown = logDisplayTextOf(buffer, slot, look, look.wrap ? columns * maxRows : columns + shift);
+    const rows = look.wrap ? wrappedRows(shown, columns, maxRows) : [shiftedRow(shown, columns, shift)];
     const made: CachedLine = { seq, shown, rows, painted: null };
     lines.delete(slot);
     lines.set(slot, made);

@@ -62,7 +62,7 @@ export function shiftedRow(shown: LogDisplayText, columns: number, shift: number
   return { from, to: part.to, lead: lead + gap, hint, blank };
 }
 
-/** Wraps a line into at most `most` rows, breaking between words where possible. */
+/** Wraps a line into at most `maxRows` rows, breaking between words where possible. */
 export function wrappedRows(shown: LogDisplayText, columns: number, maxRows: number): readonly LogTextRow[] {
   const { text, beyond } = shown;
   const rows: LogTextRow[] = [];
@@ -113,8 +113,8 @@ export function paintRow(
   { theme, base, marks, picked }: RowPaint,
 ): string {
   const { paint } = theme;
-  const faint = picked ? paint.picked : paint.faint;
-  const rest = picked ? paint.picked : (blank: string) => blank;
+  const faint = picked ? paint.inverse : paint.faint;
+  const rest = picked ? paint.inverse : (blank: string) => blank;
   let line = row.lead === '' ? '' : faint(row.lead);
   let run = 0;
   let mark = 0;
@@ -133,12 +133,12 @@ export function paintRow(
     const part = text.slice(at, end);
     at = end;
     if (picked) {
-      line += isFound ? paint.strong(part) : paint.picked(part);
+      line += isFound ? paint.strong(part) : paint.inverse(part);
       continue;
     }
     const style = isStyled ? styled.style : base;
     const painted = typeof style === 'string' ? paint[style](part) : theme.sgr(part, style.codes);
-    line += isFound ? paint.picked(painted) : painted;
+    line += isFound ? paint.inverse(painted) : painted;
   }
   return line + rest(' '.repeat(Math.max(0, row.blank))) + (row.hint === '' ? '' : faint(row.hint));
 }

@@ -4,11 +4,11 @@ import { dirname, extname, isAbsolute, join } from 'node:path';
 import { formatIsoTimestamp, toJsonLogLine } from '../../logs/json-line.ts';
 import { sourceName } from '../../logs/source-names.ts';
 import type { LineKind, LogBuffer, LogLevel, LogSource, LogTimestamp } from '../../logs/types.ts';
+import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 
 /** The longest that saving may block the event loop, and so delay key presses. */
 const sliceMs = 4;
 const chunkBytes = 256 * 1024;
-/** Maximum number of alternative file names to try. */
 const maxNameAttempts = 100;
 
 /** A copy of lines from the buffer, which under heavy logging could evict them while they are being saved. */
@@ -27,11 +27,8 @@ type LineCopy = {
 
 /** Suggests `paws-logs-20261123-210411.log` in `folder`, or in the temporary directory if `folder` is not writable. */
 export function proposedPath(now: number, folder: string, temporary: string): string {
-  const date = new Date(now);
-  const two = (value: number) => String(value).padStart(2, '0');
-  const day = `${date.getFullYear()}${two(date.getMonth() + 1)}${two(date.getDate())}`;
-  const time = `${two(date.getHours())}${two(date.getMinutes())}${two(date.getSeconds())}`;
-  return join(isWritable(folder) ? folder : temporary, `paws-logs-${day}-${time}.log`);
+  const timestamp = `${formatDate(now).replaceAll('-', '')}-${formatTimeOfDay(now).replaceAll(':', '')}`;
+  return join(isWritable(folder) ? folder : temporary, `paws-logs-${timestamp}.log`);
 }
 
 function isWritable(folder: string): boolean {
@@ -128,27 +125,26 @@ const newline = Buffer.from('\n');
 /** Formats a line as `2026-11-23T21:04:11.123456789Z etcd1 | text`, with its original text. */
 function plainOf({ at, cut }: LineCopy, text: Buffer, source: LogSource | null): Buffer {
   const before = `${formatIsoTimestamp(at)} ${source === null ? '-' : sourceName(source)} | `;
-  const after = cut > 0 ? Buffer.from(` … ${cut} bytes left out\n`) : newline;
+  const after = cut > 0 ? Buffer.from(` … ${cut} bytes truncated\n`) : newline;
   return Buffer.concat([Buffer.from(before), text, after]);
 }
 
 const jsonOf = (line: LineCopy, text: Buffer, source: LogSource | null): Buffer =>
   Buffer.from(`${JSON.stringify(toJsonLogLine({ ...line, text: text.toString() }, source))}\n`);
 
-/** Returns the error message for a failed save. */
 export function describeSaveError(error: unknown, path: string): string {
   const code = (error as NodeJS.ErrnoException | null)?.code ?? '';
-  const why = reasons[code] ?? (error instanceof Error ? error.message : String(error));
-  return code === 'ENOENT' ? `not saved: there is no folder ${dirname(path)}` : `not saved to ${path}: ${why}`;
+  if (code === 'ENOENT') return `cannot save the log: directory ${dirname(path)} not found`;
+  return `cannot save to ${path}: ${reasons[code] ?? (error instanceof Error ? error.message : String(error))}`;
 }
 const reasons: Readonly<Record<string, string>> = {
-  EACCES: 'writing there is not permitted',
-  EPERM: 'writing there is not permitted',
-  EROFS: 'it is a read-only file system',
-  ENOSPC: 'the disk is full',
-  EDQUOT: 'the quota is used up',
-  EISDIR: 'it is a folder',
-  ENOTDIR: 'a part of the path is no folder',
-  EEXIST: 'a hundred files of that name are there',
-  ENAMETOOLONG: 'the name is too long',
+  EACCES: 'permission denied',
+  EPERM: 'operation not permitted',
+  EROFS: 'read-only file system',
+  ENOSPC: 'no space left on device',
+  EDQUOT: 'disk quota exceeded',
+  EISDIR: 'is a directory',
+  ENOTDIR: 'part of the path is not a directory',
+  EEXIST: `the file and ${maxNameAttempts} numbered copies already exist`,
+  ENAMETOOLONG: 'file name too long',
 };

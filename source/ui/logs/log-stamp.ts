@@ -1,15 +1,14 @@
 import { duration } from '../../base/format.ts';
 import type { LogBuffer } from '../../logs/types.ts';
-import { formatTimeOfDay } from '../overview/timeline.ts';
+import { formatDate, formatTimeOfDay } from '../overview/timeline.ts';
 import type { TimestampStyle } from './log-types.ts';
 
 /** Formats the timestamp before each line and gives its width in columns. */
 export type TimestampFormatter = { readonly columns: number; readonly of: (slot: number) => string };
 
 /**
- * Returns a local time formatter for a style, in a shorter form on narrow terminals. Relative timestamps count from
- * `from` (epoch ms): the current time in follow mode, or the cursor's line when paused, so that intervals can be read
- * off.
+ * Returns a local time formatter, in a shorter form on narrow terminals. Relative timestamps count from `from` (epoch
+ * ms): the current time in follow mode, or the cursor's line when paused.
  */
 export function timestampFormatterFor(
   style: TimestampStyle,
@@ -57,13 +56,7 @@ function secondsOf(ms: number): Second {
   const index = at & 63;
   const cached = secondsCache[index];
   if (cached?.at === at) return cached;
-  const date = new Date(ms);
-  const two = (value: number) => String(value).padStart(2, '0');
-  const formatted = {
-    at,
-    time: formatTimeOfDay(ms),
-    day: `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`,
-  };
+  const formatted = { at, time: formatTimeOfDay(ms), day: formatDate(ms) };
   secondsCache[index] = formatted;
   return formatted;
 }

@@ -9,7 +9,6 @@ import type { LogDisplayOptions, LogLayer } from './log-types.ts';
 /** The positions of the first and last visible line, and the total number of lines. */
 export type LogPageRange = { readonly first: number; readonly last: number; readonly of: number };
 
-/** Returns the distinct service names of the sources. */
 const servicesOf = (sources: readonly LogSourceState[]): readonly string[] => [
   ...new Set(sources.map(({ source }) => sourceName(source))),
 ];
@@ -32,7 +31,7 @@ export function titleAndCorner(
     (text): Spans => [span('Logs', 'strong'), span(' ── ', 'faint'), span(text), span(' · '), ...state],
   );
   const evicted = counts.lost;
-  const lost = evicted === 0 ? [''] : [` · ${count(evicted)} fell out`, ` · ${count(evicted)} out`];
+  const lost = evicted === 0 ? [''] : [` · ${count(evicted)} evicted`];
   const corners =
     range === null
       ? lost.map((text) => text.slice(3))
@@ -63,14 +62,14 @@ function describeServices(chosen: readonly string[] | null, known: readonly stri
   ];
 }
 
-/** Describes a level filter: `warning and worse`, `only error`, `without debug`. */
+/** Describes a level filter: `warning and above`, `only error`, `all levels but debug`. */
 function levelsText(shown: readonly LogLevel[]): string {
   const first = logLevels.findIndex((level) => shown.includes(level));
   const hidden = logLevels.filter((level) => !shown.includes(level));
-  if (shown.length === 0) return 'no level';
+  if (shown.length === 0) return 'no levels';
   if (shown.length === 1) return `only ${shown[0]}`;
-  if (hidden.length === first) return `${logLevels[first]} and worse`;
-  if (hidden.length <= 2) return `without ${list(hidden)}`;
+  if (hidden.length === first) return `${logLevels[first]} and above`;
+  if (hidden.length <= 2) return `all levels but ${list(hidden)}`;
   return `only ${list(logLevels.filter((level) => shown.includes(level)))}`;
 }
 
@@ -112,7 +111,7 @@ function searchSpans(layer: LogLayer, look: LogDisplayOptions, { finder }: LogPi
   if (search === null || search.pattern !== layer.filter) return [[pattern]];
   if (search.trouble !== null)
     return [[pattern, span(' '), levelMark('degraded'), span(` ${sanitizeText(search.trouble)}`, 'strong')]];
-  const hits = ` ${count(search.hits)} ${search.hits === 1 ? 'hit' : 'hits'}`;
+  const hits = ` ${count(search.hits)} ${search.hits === 1 ? 'match' : 'matches'}`;
   const only = layer.only ? [[span(look.context === 0 ? 'only matches' : `only matches ±${look.context}`)]] : [];
   return [[pattern, span(search.caughtUp ? hits : `${hits} so far`)], ...only];
 }
@@ -120,10 +119,9 @@ function searchSpans(layer: LogLayer, look: LogDisplayOptions, { finder }: LogPi
 /** Explains where the match is when the cursor's line matches but the match is not visible. */
 function hiddenSpans(hidden: 'left' | 'right' | 'raw' | null, { wrap }: LogDisplayOptions): Spans {
   if (hidden === null) return [];
-  if (hidden === 'raw') return [span('the match is in the raw line: u')];
-  return [
-    span(hidden === 'left' ? 'the match is further left: ←' : `the match is further right${wrap ? '' : ': → or w'}`),
-  ];
+  if (hidden === 'raw') return [span('the match is in the raw line (press u)')];
+  if (hidden === 'left') return [span('the match is further left (press ←)')];
+  return [span(`the match is further right${wrap ? '' : ' (press → or w)'}`)];
 }
 
 function streamSpans(services: readonly string[] | null, { following }: LogPipeline): Spans {
@@ -135,9 +133,11 @@ function streamSpans(services: readonly string[] | null, { following }: LogPipel
   const waiting = chosen.every(({ state }) => state === 'waiting') ? named('waiting') : [];
   return joinSpans(
     [
-      lost.length === 0 ? [] : [levelMark('degraded'), span(` ${list(lost)} lost`, 'strong')],
+      lost.length === 0 ? [] : [levelMark('degraded'), span(` lost the log stream of ${list(lost)}`, 'strong')],
       waiting.length === 0 ? [] : [span(`waiting for ${list(waiting)}`, 'faint')],
-      reading.length === 0 ? [] : [span(`reading ${reading.length > 3 ? reading.length : list(reading)}`, 'faint')],
+      reading.length === 0
+        ? []
+        : [span(`loading ${reading.length > 3 ? `${reading.length} logs` : list(reading)}`, 'faint')],
     ],
     ' · ',
   );
@@ -147,10 +147,9 @@ const chosenOf = (services: readonly string[] | null, sources: readonly LogSourc
   sources.filter(({ source }) => isSelected(source, services));
 
 /** Explains why the selected services have no lines although others do. */
-function noLinesReason(names: readonly string[], lost: boolean): string {
-  if (names.length === 0) return 'no service is chosen';
-  if (lost) return `nothing of ${list(names)} is kept`;
-  return `${list(names)} ${names.length === 1 ? 'has' : 'have'} written nothing`;
+function noLinesReason(names: readonly string[], hasEvicted: boolean): string {
+  if (names.length === 0) return 'no service is selected';
+  return `no lines from ${sanitizeText(list(names))}${hasEvicted ? ' remain in the buffer' : ''}`;
 }
 
 /** Returns the error if the streams of all selected services are lost. Null if lines may still arrive. */
@@ -166,28 +165,22 @@ export function emptyTexts(layer: LogLayer, logs: LogPipeline): readonly string[
   if (buffer.size > 0) {
     const search = finder.state;
     const searching = layer.only && search !== null && search.trouble === null && !search.caughtUp;
-    if (searching) return ['searching'];
+    if (searching) return ['searching …'];
+    const { services, levels, only } = layer;
+    const serviceFilter = (names: readonly string[]) =>
+      only || levels !== null ? `showing ${sanitizeText(list(names))}` : noLinesReason(names, buffer.counts.lost > 0);
     return [
-      `none of ${count(buffer.size)} lines shows`,
-      ...(layer.only ? [`only matches of /${sanitizeText(layer.filter)}: F shows the others`] : []),
-      ...(layer.levels === null ? [] : [`${levelsText(layer.levels)}: L changes the levels`]),
-      ...(layer.services === null
-        ? []
-        : layer.only || layer.levels !== null
-          ? [`of ${list(layer.services.map((name) => sanitizeText(name)))}: s changes the services`]
-          : [
-              `${noLinesReason(
-                layer.services.map((name) => sanitizeText(name)),
-                buffer.counts.lost > 0,
-              )}: s chooses others`,
-            ]),
+      buffer.size === 1 ? 'the filters hide the only line' : `the filters hide all ${count(buffer.size)} lines`,
+      ...(only ? [`showing only matches of /${sanitizeText(layer.filter)}; press F to show all`] : []),
+      ...(levels === null ? [] : [`showing ${levelsText(levels)}; press L to choose levels`]),
+      ...(services === null ? [] : [`${serviceFilter(services)}; press s to choose services`]),
     ];
   }
-  if (following.trouble !== null) return ['nothing can be read now'];
-  if (chosen.length === 0) return ['there is no container to read from'];
+  if (following.trouble !== null) return ['cannot read the logs'];
+  if (chosen.length === 0) return ['no containers to read logs from'];
   if (chosen.every(({ state }) => state === 'waiting')) {
     const names = servicesOf(chosen).map((name) => sanitizeText(name));
-    return [`${list(names)} ${names.length === 1 ? 'does' : 'do'} not run`, 'lines show as soon as there are some'];
+    return [`${list(names)} ${names.length === 1 ? 'is' : 'are'} not running`, 'waiting for new log lines'];
   }
-  return [chosen.some(({ state }) => state === 'reading') ? 'reading' : 'nothing has been written yet'];
+  return [chosen.some(({ state }) => state === 'reading') ? 'loading …' : 'no log lines yet'];
 }

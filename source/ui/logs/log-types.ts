@@ -2,8 +2,8 @@ import type { LogLevel, LogLineId, LogPipeline } from '../../logs/types.ts';
 import type { Menu } from '../frame/menu.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import type { LogDialogLayer } from '../layers.ts';
+import type { simpleLogIntents } from './feature.ts';
 
-/** The format of the timestamp before each line. */
 export type TimestampStyle = 'none' | 'time' | 'full' | 'relative';
 
 /** Log display options. They persist when the log is closed and reopened. */
@@ -21,7 +21,6 @@ export type LogDisplayOptions = {
 /** A checkbox menu above a log. */
 export type TogglesLayer = Extract<LogDialogLayer, { readonly index: number }>;
 
-/** The log viewer layer. */
 export type LogLayer = {
   readonly kind: 'log';
   /** The services that are shown and streamed, or null for all. */
@@ -71,28 +70,7 @@ export type LogsModel = {
   readonly menu: (layer: TogglesLayer, model: ScreenModel, room: number) => Menu;
 };
 
-/** Intents of the log keys. */
 export type LogIntent =
   /** Go to the next (1) or previous (-1) match, show more or less context, or scroll right or left. */
   | { readonly ui: 'log-hit' | 'log-context' | 'log-shift'; readonly by: 1 | -1 }
-  | {
-      readonly ui:
-        | 'logs'
-        | 'log-jump'
-        | 'log-follow'
-        | 'log-stamps'
-        | 'log-wrap'
-        | 'log-raw'
-        | 'log-ansi'
-        | 'log-only'
-        | 'log-levels'
-        | 'log-services'
-        | 'log-time'
-        | 'log-marker'
-        | 'log-clear'
-        | 'log-mark'
-        | 'log-copy'
-        | 'log-save'
-        | 'toggle'
-        | 'all';
-    };
+  | { readonly ui: (typeof simpleLogIntents)[number] };

@@ -50,7 +50,6 @@ export const withLog = (state: UiState, change: Partial<LogLayer>): UiState => (
 /** Shows a message in the log's status line until the next key press. */
 export const withLogMessage = (state: UiState, said: string): UiState => withLog(state, { said });
 
-/** Clears the message in the log's status line. */
 export const withoutLogMessage = (state: UiState): UiState => {
   const said = logOf(state)?.said ?? null;
   return said === null ? state : withLog(state, { said: null });
@@ -62,14 +61,14 @@ export const openLogLayer = (state: UiState, services: readonly string[] | null,
   logGoal: at,
 });
 
-/** Whether a log key can do anything in this state. */
 export function isLogEnabled(state: UiState, intent: LogIntent): boolean {
   const top = state.layers.at(-1);
   if (intent.ui === 'toggle' || intent.ui === 'all') return top?.kind === 'log-levels' || top?.kind === 'log-services';
   const log = onTop(state);
-  const among = top?.kind === 'events' || log !== null;
-  if (intent.ui === 'logs') return state.logs && (top === undefined || top.kind === 'detail' || among);
-  if (intent.ui === 'log-jump') return state.logs && (among || (top === undefined && state.pane === 'timeline'));
+  const isLogOrEvents = top?.kind === 'events' || log !== null;
+  if (intent.ui === 'logs') return state.logs && (top === undefined || top.kind === 'detail' || isLogOrEvents);
+  if (intent.ui === 'log-jump')
+    return state.logs && (isLogOrEvents || (top === undefined && state.pane === 'timeline'));
   if (log === null) return false;
   switch (intent.ui) {
     case 'log-hit':
@@ -106,12 +105,12 @@ export function reduceLog(state: UiState, intent: LogIntent, shown: ScreenLayout
     case 'log-raw':
       return withLogMessage(
         withOptions({ raw: !state.logLook.raw }),
-        state.logLook.raw ? 'lines taken apart' : 'lines as they were written',
+        state.logLook.raw ? 'showing parsed lines' : 'showing raw lines',
       );
     case 'log-ansi':
       return withLogMessage(
         withOptions({ ansi: !state.logLook.ansi }),
-        state.logLook.ansi ? 'colours of lines left out' : 'colours of lines kept',
+        state.logLook.ansi ? 'ANSI colours off' : 'ANSI colours on',
       );
     case 'log-context':
       return withOptions({ context: clamp(state.logLook.context + intent.by, maxContextLines) });
@@ -195,10 +194,7 @@ function toHit(state: UiState, log: LogLayer, by: 1 | -1, shown: LogLayout | nul
   if (line === null) {
     const elsewhere = log.cursor !== null && shown.hit(log.cursor, by === 1 ? -1 : 1) !== null;
     if (!elsewhere) return withLogMessage(state, 'no match');
-    return withLogMessage(
-      state,
-      by > 0 ? 'no newer match: N goes to older ones' : 'no older match: n goes to newer ones',
-    );
+    return withLogMessage(state, by > 0 ? 'no newer match; press N for older' : 'no older match; press n for newer');
   }
   return { ...moveToLogLine(state, line, shown), logGoal: null };
 }
@@ -224,15 +220,10 @@ function toggleLineMark(state: UiState, log: LogLayer, shown: LogLayout | null):
 
 /** Returns the menu's initial index: the first enabled item, so that pressing Enter at once does what the user expects. */
 function initialMenuIndex(menu: TogglesLayer['kind'], log: LogLayer, shown: ScreenLayout): number {
-  if (menu === 'log-levels')
-    return Math.max(
-      0,
-      logLevels.findIndex((level) => log.levels?.includes(level) ?? true),
-    );
-  return Math.max(
-    0,
-    shown.services.findIndex((name) => log.services?.includes(name) ?? true),
-  );
+  const all: readonly string[] = menu === 'log-levels' ? logLevels : shown.services;
+  const enabled: readonly string[] = (menu === 'log-levels' ? log.levels : log.services) ?? all;
+  const first = all.findIndex((name) => enabled.includes(name));
+  return Math.max(0, first);
 }
 
 /** Returns a menu's items and the enabled ones (null means all). */
@@ -258,7 +249,7 @@ function applyToggle(state: UiState, menu: TogglesLayer, intent: LogIntent, show
   return replaceTop(withSelection(state, menu, kept.length === all.length ? null : kept), { ...menu, changed: true });
 }
 
-/** Handles Enter in a checkbox menu. If nothing was toggled, selects only this service, or this level and worse. */
+/** Handles Enter in a checkbox menu. If nothing was toggled, selects only this service, or this level and above. */
 export function acceptToggles(state: UiState, menu: TogglesLayer, shown: ScreenLayout): UiState {
   const { all } = togglesOf(state, menu, shown);
   const name = all[menu.index];
@@ -272,10 +263,8 @@ function withSelection(state: UiState, menu: TogglesLayer, names: readonly strin
   return withLog(state, { levels: kept.length === logLevels.length ? null : kept });
 }
 
-/** Opens the save dialog with a suggested path. */
 export const openSavePrompt = (state: UiState, path: string): UiState =>
   toggleLayer(state, { kind: 'log-save', typed: path, trouble: null });
 
-/** Shows a validation error in a prompt. */
 export const withPromptError = (state: UiState, prompt: Prompt, trouble: string): UiState =>
   replaceTop(state, { ...prompt, trouble });

@@ -8,7 +8,7 @@ import { fiveMinutePoints, type Pane, viewAgeMs } from '../../systems/kit/pane.t
 import { applyFilter } from '../../text/filter.ts';
 import { span, type TextSpan } from '../../text/spans.ts';
 import { sparkline } from '../../text/sparkline.ts';
-import { type Column, createTableSection } from '../../text/table.ts';
+import { type Column, createTableSection, leftAlignedColumn, rightAlignedColumn } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 
 type Row = ContainerRow & { readonly shownName: string };
@@ -39,21 +39,20 @@ export const containersPane: Pane = {
       facts: [
         span(running === all.length ? `${running} running` : `${running} of ${all.length} running`),
         hosts === null ? null : span(hosts),
-        hidden > 0 ? span(`${hidden} stopped hidden`, 'faint') : null,
+        hidden > 0 ? span(`${hidden} stopped (hidden)`, 'faint') : null,
       ].filter((fact) => fact !== null),
       sections: [table(rows)],
       crowded: () => [table(sort === undefined ? problemsFirst(rows) : rows)],
-      empty:
-        all.length > 0
-          ? 'no container matches'
-          : connected
-            ? hasMonitoredTargets(view.snapshot)
-              ? 'no container engine: members are known by their addresses'
-              : 'no stack is here: `paws-top up` starts one'
-            : 'no container has been seen',
+      empty: all.length > 0 ? 'no container matches' : noContainersText(view),
     };
   },
 };
+
+function noContainersText({ report, snapshot }: StackView): string {
+  if (report.engine.state !== 'connected') return 'no container data received yet';
+  if (hasMonitoredTargets(snapshot)) return 'no container engine: members are monitored by address';
+  return 'no stack found; run `paws-top up` to start one';
+}
 
 const matchText = (row: Row): string =>
   `${row.shownName} ${row.name} ${row.state} ${row.health} ${row.image} ${row.role ?? ''} ${row.host ?? ''}`;
@@ -61,7 +60,6 @@ const matchText = (row: Row): string =>
 /** Returns a container's unique row key: its name, or its id if it has no name. */
 export const containerKeyOf = (row: { readonly name: string; readonly id: string }): string => row.name || row.id;
 
-/** Orders containers with problems first. */
 const problemsFirst = (rows: readonly Row[]): readonly Row[] => [
   ...rows.filter(hasProblem),
   ...rows.filter((row) => !hasProblem(row)),
@@ -79,12 +77,8 @@ function withNames(rows: readonly ContainerRow[]): readonly Row[] {
   const uses = Map.groupBy(rows, serviceAt);
   return rows.map((row) => {
     const service = serviceAt(row);
-    return {
-      ...row,
-      shownName:
-        row.replica ??
-        (service !== null && uses.get(service)?.length === 1 ? service : row.name || row.id.slice(0, 12)),
-    };
+    const isUnique = service !== null && uses.get(service)?.length === 1;
+    return { ...row, shownName: row.replica ?? (isUnique ? service : row.name || row.id.slice(0, 12)) };
   });
 }
 
@@ -98,7 +92,7 @@ function problemSpansOf(row: ContainerRow, view: StackView, now: number): readon
     const since = view.snapshot.at - lost.since + viewAgeMs(view, now);
     return [span(`as of ${duration(since)} ago`, 'faint')];
   }
-  if (row.state === 'missing') return [span('✖ its container is gone', 'strong'), span('✖ gone', 'strong')];
+  if (row.state === 'missing') return [span('✖ container was removed', 'strong'), span('✖ removed', 'strong')];
   if (row.state !== 'running' && row.state !== 'paused')
     return [span(row.error === undefined ? '' : sanitizeText(row.error).replace(/^container /, ''), 'faint')];
   return null;
@@ -115,127 +109,51 @@ function healthCell({ health }: ContainerRow): TextSpan {
   return span(health, health === 'unhealthy' ? 'bad' : health === 'starting' ? 'strong' : 'plain');
 }
 
-const shareOfLimit = (row: ContainerRow): number | null =>
-  row.memoryBytes === null || row.memoryLimitBytes === null || row.memoryLimitBytes === 0
-    ? null
-    : (row.memoryBytes / row.memoryLimitBytes) * 100;
+/** The cell and sort key of a column that shows a numeric field. */
+const numeric = <Field extends keyof Row>(
+  field: Field,
+  format: (value: Row[Field], row: Row) => TextSpan | string,
+) => ({
+  cell: (row: Row) => format(row[field], row),
+  sort: (row: Row) => row[field],
+});
 
-const hostColumn: Column<Row> = {
-  id: 'host',
-  title: 'HOST',
-  kind: 'identity',
-  width: 5,
+const hostColumn = leftAlignedColumn<Row>('host', 'HOST', 5, 75, {
   grows: { by: 'content', max: 16 },
-  keep: 75,
   cell: (row) => sanitizeText(row.host ?? '–'),
   sort: (row) => row.host ?? null,
-};
+});
 
-function columnsFor(view: StackView): readonly Column<Row>[] {
-  return [
-    {
-      id: 'name',
-      title: 'NAME',
-      kind: 'identity',
-      width: 10,
-      grows: { by: 'content', max: 28 },
-      keep: 100,
-      cell: (row) => sanitizeText(row.shownName),
-      sort: (row) => row.shownName,
-    },
-    { id: 'state', title: 'STATE', kind: 'identity', width: 11, keep: 90, cell: stateCell, sort: (row) => row.state },
-    ...(view.report.hosts === undefined ? [] : [hostColumn]),
-    {
-      id: 'health',
-      title: 'HEALTH',
-      kind: 'identity',
-      width: 9,
-      keep: 80,
-      cell: healthCell,
-      sort: (row) => row.health,
-    },
-    {
-      id: 'image',
-      title: 'IMAGE',
-      kind: 'identity',
-      width: 14,
-      grows: { by: 'content', max: 26 },
-      keep: 24,
-      cell: (row) => span(sanitizeText(row.image.startsWith('sha256:') ? row.image.slice(7, 19) : row.image), 'faint'),
-      sort: (row) => row.image,
-    },
-    {
-      id: 'restarts',
-      title: 'RST',
-      kind: 'figure',
-      width: 4,
-      keep: 30,
-      cell: (row) => (row.restarts === 0 ? span('0', 'faint') : span(String(row.restarts), 'strong')),
-      sort: (row) => row.restarts,
-    },
-    {
-      id: 'up',
-      title: 'UP',
-      kind: 'figure',
-      width: 4,
-      keep: 60,
-      cell: (row) => age(row.uptimeMs),
-      sort: (row) => row.uptimeMs,
-    },
-    {
-      id: 'limit',
-      title: 'LIMIT',
-      kind: 'figure',
-      width: 5,
-      keep: 20,
-      cell: (row) => span(bytes(row.memoryLimitBytes), 'faint'),
-      sort: (row) => row.memoryLimitBytes,
-    },
-    {
-      id: 'memory',
-      title: 'MEM',
-      kind: 'figure',
-      width: 5,
-      keep: 70,
-      cell: (row) => span(bytes(row.memoryBytes), (shareOfLimit(row) ?? 0) > 90 ? 'bad' : 'plain'),
-      sort: (row) => row.memoryBytes,
-    },
-    {
-      id: 'spark',
-      title: 'CPU 5 MIN',
-      kind: 'figure',
-      width: 15,
-      grows: { by: 'room', max: 60 },
-      keep: 50,
-      cell: (row, columns) =>
-        sparkline(view.history.series(`cpu:${containerKeyOf(row)}`), fiveMinutePoints, columns, 10),
-    },
-    {
-      id: 'received',
-      title: 'RX/s',
-      kind: 'figure',
-      width: 5,
-      keep: 45,
-      cell: (row) => bytes(row.receivedBytesPerSecond),
-      sort: (row) => row.receivedBytesPerSecond,
-    },
-    {
-      id: 'sent',
-      title: 'TX/s',
-      kind: 'figure',
-      width: 5,
-      keep: 44,
-      cell: (row) => bytes(row.sentBytesPerSecond),
-      sort: (row) => row.sentBytesPerSecond,
-    },
-    {
-      id: 'cpu',
-      title: 'CPU%',
-      kind: 'figure',
-      width: 4,
-      keep: 85,
-      cell: (row) => percent(row.cpuPercent),
-      sort: (row) => row.cpuPercent,
-    },
-  ];
-}
+const restartsCell = (restarts: number): TextSpan => span(String(restarts), restarts === 0 ? 'faint' : 'strong');
+const limitCell = (limit: number | null): TextSpan => span(bytes(limit), 'faint');
+
+/** Highlights memory use above 90 % of the limit. */
+const memoryCell = (used: number | null, { memoryLimitBytes: limit }: Row): TextSpan =>
+  span(bytes(used), used !== null && limit && used / limit > 0.9 ? 'bad' : 'plain');
+
+const columnsFor = ({ report, history }: StackView): readonly Column<Row>[] => [
+  leftAlignedColumn('name', 'NAME', 10, 100, {
+    grows: { by: 'content', max: 28 },
+    cell: (row) => sanitizeText(row.shownName),
+    sort: (row) => row.shownName,
+  }),
+  leftAlignedColumn('state', 'STATE', 11, 90, { cell: stateCell, sort: (row) => row.state }),
+  ...(report.hosts === undefined ? [] : [hostColumn]),
+  leftAlignedColumn('health', 'HEALTH', 9, 80, { cell: healthCell, sort: (row) => row.health }),
+  leftAlignedColumn('image', 'IMAGE', 14, 24, {
+    grows: { by: 'content', max: 26 },
+    cell: (row) => span(sanitizeText(row.image.startsWith('sha256:') ? row.image.slice(7, 19) : row.image), 'faint'),
+    sort: (row) => row.image,
+  }),
+  rightAlignedColumn('restarts', 'RESTARTS', 8, 30, numeric('restarts', restartsCell)),
+  rightAlignedColumn('up', 'UP', 4, 60, numeric('uptimeMs', age)),
+  rightAlignedColumn('limit', 'LIMIT', 5, 20, numeric('memoryLimitBytes', limitCell)),
+  rightAlignedColumn('memory', 'MEM', 5, 70, numeric('memoryBytes', memoryCell)),
+  rightAlignedColumn('spark', 'CPU 5 MIN', 15, 50, {
+    grows: { by: 'room', max: 60 },
+    cell: (row, columns) => sparkline(history.series(`cpu:${containerKeyOf(row)}`), fiveMinutePoints, columns, 10),
+  }),
+  rightAlignedColumn('received', 'RX/s', 5, 45, numeric('receivedBytesPerSecond', bytes)),
+  rightAlignedColumn('sent', 'TX/s', 5, 44, numeric('sentBytesPerSecond', bytes)),
+  rightAlignedColumn('cpu', 'CPU%', 4, 85, numeric('cpuPercent', percent)),
+];

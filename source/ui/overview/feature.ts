@@ -59,7 +59,7 @@ function useSampling(
       ? null
       : [...containers.filter((row) => row.role !== null).map((row) => row.name), ...(onScreen ?? [])];
   const key = onScreen === null ? undefined : wanted === null ? null : wanted.join('\n');
-  // biome-ignore lint/correctness/useExhaustiveDependencies: the key is what has changed when anything has
+  // biome-ignore lint/correctness/useExhaustiveDependencies: `key` changes whenever `wanted` does
   useEffect(() => {
     if (key !== undefined) monitor.sampleOnly(wanted === null ? null : new Set(wanted));
   }, [monitor, key]);

@@ -4,7 +4,7 @@ import { narrowReportToCluster } from '../../stack/clusters.ts';
 import { levelMark, type PaneContent, type PaneId } from '../../systems/kit/pane.ts';
 import { type FrameStyle, frameInnerSize, frameLines } from '../../text/box.ts';
 import { filterFor } from '../../text/filter.ts';
-import { paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
+import { joinSpans, paintLine, paintSelectedLine, type Spans, span, spansWidth } from '../../text/spans.ts';
 import type { TableSection } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { markSign } from '../actions/state-marks.ts';
@@ -154,8 +154,8 @@ function preferredHeightOf(
   return Math.max(1, countTableLines(sections) + sections.length - 1);
 }
 
-/** Builds a pane title in at most `room` columns: number, status mark unless ok, name, and as many facts as fit. */
-function titleSpans(pane: OverviewPane, content: PaneContent | null, focused: boolean, available: number): Spans {
+/** Builds a pane title in at most `available` columns: number, status mark unless ok, name, and as many facts as fit. */
+function paneTitle(pane: OverviewPane, content: PaneContent | null, focused: boolean, available: number): Spans {
   const level = content?.level ?? 'ok';
   const name = [
     span(`${pane.number} `, 'faint'),
@@ -174,7 +174,7 @@ function titleSpans(pane: OverviewPane, content: PaneContent | null, focused: bo
 }
 
 function summaryLine(pane: OverviewPane, content: PaneContent | null, width: number, { theme }: ScreenModel): string {
-  return ` ${paintLine(titleSpans(pane, content, false, width - 2), width - 2, theme)} `;
+  return ` ${paintLine(paneTitle(pane, content, false, width - 2), width - 2, theme)} `;
 }
 
 type PaneDrawing = {
@@ -197,9 +197,7 @@ function paneLines(
   const rows = tableRowsOf(content?.sections ?? [], inside.columns, inside.lines);
   const visible = visibleRowsOf(rows, selected, inside.lines, slot.pane === 'timeline');
   const painted = visible.rows.map((row) =>
-    row.key !== null && row.key === selected
-      ? paintSelectedLine(row.spans, inside.columns, theme)
-      : paintLine(row.spans, inside.columns, theme),
+    (row.key === selected ? paintSelectedLine : paintLine)(row.spans, inside.columns, theme),
   );
   if (keys.length === 0 && content !== null)
     painted.splice(0, 1, paintLine([span(content.empty, 'faint')], inside.columns, theme));
@@ -209,18 +207,14 @@ function paneLines(
   const gutter =
     marks.length === 0 ? [] : visible.rows.map(({ key }) => (key !== null && marks.includes(key) ? sign : ' '));
   const filter = state.filters[slot.pane] ?? '';
-  const corner: Spans = [
-    ...(marks.length === 0 ? [] : [span(`${marks.length} marked`, 'strong')]),
-    ...(marks.length > 0 && (filter !== '' || visible.hidden > 0) ? [span(' ')] : []),
-    ...(filter === '' ? [] : [span('filter ', 'faint'), span(sanitizeText(filter), 'strong')]),
-    ...(filter !== '' && visible.hidden > 0 ? [span(' ')] : []),
-    ...(visible.hidden > 0 ? [span(`${visible.from}–${visible.to} of ${keys.length}`, 'faint')] : []),
+  const cornerParts = [
+    marks.length === 0 ? [] : [span(`${marks.length} marked`, 'strong')],
+    filter === '' ? [] : [span('filter ', 'faint'), span(sanitizeText(filter), 'strong')],
+    visible.hidden > 0 ? [span(`${visible.from}–${visible.to} of ${keys.length}`, 'faint')] : [],
   ];
+  const corner = joinSpans(cornerParts, ' ');
   const available = width - 4 - (corner.length === 0 ? 0 : spansWidth(corner) + 2);
-  const title = titleSpans(pane, content, focused, available);
+  const title = paneTitle(pane, content, focused, available);
   const options = { frame, columns: width, lines: slot.lines, focused, title, corner, gutter };
-  return {
-    lines: frameLines(options, painted, theme),
-    keys: visible.rows.map(({ key }) => key),
-  };
+  return { lines: frameLines(options, painted, theme), keys: visible.rows.map(({ key }) => key) };
 }

@@ -21,7 +21,7 @@ export const panesOf = (view: StackView | null): readonly OverviewPane[] =>
 
 export function paneOf(id: PaneId): OverviewPane {
   const pane = panes.find((candidate) => candidate.id === id);
-  if (pane === undefined) throw new Error(`no pane ${id}`);
+  if (pane === undefined) throw new Error(`unknown pane "${id}"`);
   return pane;
 }
 

@@ -24,7 +24,7 @@ export const timelinePane: Pane = {
         ...(view.events.length === 0 ? [] : [span(plural(view.events.length, 'event'), 'faint')]),
       ],
       sections: [eventSection(events, view.incidents)],
-      empty: view.events.length === 0 ? 'nothing has changed since paws-top started' : 'no event matches',
+      empty: view.events.length === 0 ? 'no events since paws-top started' : 'no event matches',
     };
   },
 };
@@ -40,7 +40,7 @@ const marks: Record<StackEvent['level'], TextSpan> = {
 };
 
 /**
- * Formats an event: `│21:03:58.412 ✖ docker patroni1 killed · over after 31 s · drill patroni-leader-kill`. Events of
+ * Formats an event: `│21:03:58.412 ✖ docker patroni1 killed · resolved after 31 s · drill patroni-leader-kill`. Events of
  * an incident have a leading bar. The incident's duration (on its first event) and the initiator are added if they fit.
  * Events from before startup are dimmed and marked `‹`. Narrow screens omit the milliseconds and the source.
  */
@@ -49,14 +49,14 @@ export function eventSpans(event: StackEvent, columns: number, incidents: readon
     ...eventPrefix(event, columns, incidents),
     span(sanitizeText(event.text), event.id < 0 ? 'faint' : 'plain'),
   ];
-  const [took, by] = [tookSpans(event, incidents), bySpans(event)];
+  const [took, by] = [durationSpans(event, incidents), initiatorSpans(event)];
   const fits = (more: Spans): boolean => spansWidth([...line, ...more]) <= columns;
   return [...line, ...([[...took, ...by], took, by].find(fits) ?? [])];
 }
 
 /** Formats an event in full, wrapped over several lines if necessary. */
 export function eventLines(event: StackEvent, columns: number, incidents: readonly Incident[] = []): readonly Spans[] {
-  const more = [...tookSpans(event, incidents), ...bySpans(event)].map(({ text }) => text);
+  const more = [...durationSpans(event, incidents), ...initiatorSpans(event)].map(({ text }) => text);
   return hangingIndentSpans(eventPrefix(event, columns, incidents), [event.text, ...more].join(''), columns);
 }
 
@@ -74,14 +74,14 @@ function eventPrefix(event: StackEvent, columns: number, incidents: readonly Inc
 const sourceSpans = (source: string, columns: number): Spans =>
   columns >= 56 ? [span(` ${padToWidth(sanitizeText(source), 8)} `, 'faint')] : [span(' ')];
 
-function tookSpans({ id }: StackEvent, incidents: readonly Incident[]): Spans {
+function durationSpans({ id }: StackEvent, incidents: readonly Incident[]): Spans {
   const incident = incidents.find((one) => one.id === id);
   return incident?.to == null
     ? []
-    : [span(` · over after ${formatIncidentDuration(incident.to - incident.from)}`, 'strong')];
+    : [span(` · resolved after ${formatIncidentDuration(incident.to - incident.from)}`, 'strong')];
 }
 
-function bySpans(event: StackEvent): Spans {
+function initiatorSpans(event: StackEvent): Spans {
   const initiator = eventAttribution(event);
   return initiator === '' ? [] : [span(sanitizeText(initiator), 'faint')];
 }
@@ -119,21 +119,28 @@ const incidentPrefix = ({ from, to, system }: Incident, columns: number): Spans 
   ...sourceSpans(system, columns),
 ];
 
+const twoDigits = (value: number): string => String(value).padStart(2, '0');
+
+/** Formats a local date as `2026-01-15`. */
+export function formatDate(at: number): string {
+  const date = new Date(at);
+  return [date.getFullYear(), date.getMonth() + 1, date.getDate()].map(twoDigits).join('-');
+}
+
 /** Formats a local time of day as `21:03:58`, optionally with milliseconds. */
 export function formatTimeOfDay(at: number, milliseconds = false): string {
   const date = new Date(at);
-  const two = (value: number) => String(value).padStart(2, '0');
-  const time = `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  const time = [date.getHours(), date.getMinutes(), date.getSeconds()].map(twoDigits).join(':');
   return milliseconds ? `${time}.${String(date.getMilliseconds()).padStart(3, '0')}` : time;
 }
 
 /** Returns the row keys, cached per array. This is safe because the array is replaced whenever an event arrives. */
 function keysOf(events: readonly StackEvent[]): readonly string[] {
-  const keys = known.get(events) ?? events.map(({ id }) => String(id));
-  known.set(events, keys);
+  const keys = keysCache.get(events) ?? events.map(({ id }) => String(id));
+  keysCache.set(events, keys);
   return keys;
 }
-const known = new WeakMap<readonly StackEvent[], readonly string[]>();
+const keysCache = new WeakMap<readonly StackEvent[], readonly string[]>();
 
 /** Builds the events table. It has no sortable columns, because events are always in time order. */
 function eventSection(events: readonly StackEvent[], incidents: readonly Incident[]): TableSection {

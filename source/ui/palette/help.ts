@@ -2,7 +2,7 @@ import { keyGroups, showChords } from '../../keys/markdown.ts';
 import { mouseHelp } from '../../keys/mouse.ts';
 import { frameInnerSize } from '../../text/box.ts';
 import { filterFor } from '../../text/filter.ts';
-import { hangingIndentSpans, type Spans, span } from '../../text/spans.ts';
+import { hangingIndentSpans, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth } from '../../text/text.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
 import { drawScrollable } from '../frame/scroll.ts';
@@ -46,27 +46,21 @@ export function helpScreen(
     ...groups
       .filter(({ lines: rows }) => rows.length > 0)
       .flatMap(({ title, lines: rows }) => [[span(title, 'faint')], ...rows, []]),
-    ...(marks.length === 0 ? [] : [[span('What the marks mean', 'faint')]]),
+    ...(marks.length === 0 ? [] : [[span('Symbols', 'faint')]]),
     ...marks.flatMap(({ mark, text }) => entryLines(mark, text)),
   ];
-  const title = [span('Keys', 'strong')];
-  return drawScrollable(
-    title,
-    lines.length === 0 ? [[span('no key matches', 'faint')]] : lines,
-    layer.top,
-    model,
-    body,
-  );
+  const content = lines.length === 0 ? [[span('no key matches', 'faint')]] : lines;
+  return drawScrollable(titleSpans('Keys'), content, layer.top, model, body);
 }
 
 const symbolLegend = [
   { mark: '● ▲ ✖ ?', text: 'ok, degraded, down, unknown' },
-  { mark: 'etcd −1', text: 'any one member of etcd may still be lost at once, and it stays or becomes writable' },
-  { mark: '*etcd1', text: 'marked, before a row: an action is about all that are marked' },
-  { mark: '★', text: 'leads: Raft leader, holder of the leader key of Patroni, Redis master' },
-  { mark: 'stale 2 s', text: 'the last answer is older than it should be; figures are left out' },
-  { mark: 'no answer', text: 'asked and not answered, which is not the same as down' },
-  { mark: 'missing', text: 'it was there before; its container is gone' },
-  { mark: 'PAST', text: 'the whole screen is that of this moment; watching goes on, Esc shows now again' },
-  { mark: 'HELD', text: 'the screen shows a moment that has passed; watching goes on, p or Esc shows now again' },
+  { mark: 'can lose 1', text: 'Any one member of the system can fail, and the system stays or becomes writable' },
+  { mark: '*etcd1', text: 'The row is marked; actions apply to all marked rows' },
+  { mark: '★', text: 'The etcd leader, Patroni leader or Redis master' },
+  { mark: 'stale 2 s', text: 'The last response is overdue, so the metrics are hidden' },
+  { mark: 'no answer', text: 'The member did not answer a poll, but it may still be running' },
+  { mark: 'missing', text: 'The container was removed' },
+  { mark: 'PAST', text: 'The screen shows an earlier time; press Esc to return to the live view' },
+  { mark: 'PAUSED', text: 'The display is paused while monitoring continues; press p or Esc to resume' },
 ] as const;

@@ -1,7 +1,7 @@
 import { isLogBinding, showChords } from '../../keys/markdown.ts';
 import { bindings } from '../../keys/table.ts';
 import type { Intent, KeyScope } from '../../keys/types.ts';
-import { fuzzyScore } from '../../text/filter.ts';
+import { fuzzySearch } from '../../text/filter.ts';
 import { type Spans, span } from '../../text/spans.ts';
 import { sortAfter } from '../../text/table.ts';
 import { padToWidth, sanitizeText } from '../../text/text.ts';
@@ -42,11 +42,7 @@ function paletteChoices(typed: string, model: ScreenModel): readonly Command[] {
       intent: binding.intent,
     }));
   if (typed === '') return commands;
-  return [...commands, ...actionCommands(model)]
-    .map((command) => ({ command, score: fuzzyScore(typed, `${command.name} ${command.help}`) }))
-    .filter((entry): entry is { command: Command; score: number } => entry.score !== null)
-    .sort((a, b) => b.score - a.score)
-    .map(({ command }) => command);
+  return fuzzySearch(typed, [...commands, ...actionCommands(model)], ({ name, help }) => `${name} ${help}`);
 }
 /** Intents left out of the palette. Navigation is faster with its keys, and the palette cannot open itself. */
 const unlisted: ReadonlySet<Intent['ui']> = new Set(['move', 'page', 'palette', 'back', 'quit-now']);
@@ -88,9 +84,9 @@ export function sortMenu(
   const current = state.sorts[sortTargetOf(state)];
   const rows = columns.map((each): [Spans, Spans] => {
     const next = sortAfter(each, current).descending ? 'descending ↓' : 'ascending ↑';
-    const now = current?.column === each.column ? [span(current.descending ? 'now ↓' : 'now ↑', 'faint')] : [];
+    const now = current?.column === each.column ? [span(current.descending ? 'current ↓' : 'current ↑', 'faint')] : [];
     return [[span(padToWidth(each.title, 14)), span(next, 'faint')], now];
   });
   const title = [span('Sort ', 'strong'), span(`${(list ? sessionListings[list.view] : paneOf(state.pane)).title} by`)];
-  return menuOf(title, rows, layer.index, model, maxLines, 'nothing to sort');
+  return menuOf(title, rows, layer.index, model, maxLines, 'no sortable columns');
 }

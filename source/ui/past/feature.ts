@@ -2,9 +2,9 @@ import { useEffect, useEffectEvent } from 'react';
 import { toProblem } from '../../base/errors.ts';
 import type { Intent } from '../../keys/types.ts';
 import { eventObservedAt } from '../../monitor/time-steps.ts';
-import type { RecordingControls, StackView, TimePosition, TimeTravel } from '../../monitor/types.ts';
+import type { RecordingControls, TimePosition, TimeTravel } from '../../monitor/types.ts';
 import { withNote, withoutNote } from '../connections/state-connections.ts';
-import type { Feature } from '../feature.ts';
+import type { Feature, FeatureContext } from '../feature.ts';
 import type { PlayModel } from '../frame/screen.ts';
 import {
   closeTop,
@@ -42,9 +42,10 @@ export const pastFeature: Feature = {
     },
     record: { there: ({ records, replay }) => records || replay },
   },
-  hands: ({ means: { travel, recording }, redraw, ...screen }) => {
-    const { state, change, shown } = screen;
-    const { perform } = pastEffects({ travel, recording, ...screen });
+  hands: (context) => {
+    const { means, state, change, shown, redraw } = context;
+    const { travel, recording } = means;
+    const { perform } = pastEffects(context);
     const showError = (text: string): void => change(withNote(state(), text, true));
     return {
       perform: (intent) => perform(intent, shown()),
@@ -66,16 +67,6 @@ export const pastFeature: Feature = {
   },
 };
 
-type PastEffectsContext = {
-  readonly travel: TimeTravel | null;
-  readonly recording: RecordingControls | null;
-  /** Returns the displayed view. */
-  readonly view: () => StackView | null;
-  readonly state: () => UiState;
-  readonly change: (next: UiState) => void;
-  readonly env: Readonly<Record<string, string | undefined>>;
-};
-
 /** Returns the displayed time in a live stack's history. Null in the live view and during a replay. */
 export const pastTimeOf = (travel: TimeTravel | null): number | null =>
   travel === null || travel.play !== null ? null : travel.position().at;
@@ -87,7 +78,7 @@ export function playbackOf(travel: TimeTravel | null): PlayModel | null {
 }
 
 /** Side effects of the history keys. It also refuses the keys that are unavailable in the past. */
-function pastEffects({ travel, recording, view, state, change, env }: PastEffectsContext) {
+function pastEffects({ means: { travel, recording }, view, state, change, env }: FeatureContext) {
   const showNote = (text: string): void => change(withNote(withoutLogMessage(state()), text));
 
   /** Moves in time and updates the state. If the position did not change, shows the message `none`. */
@@ -108,17 +99,13 @@ function pastEffects({ travel, recording, view, state, change, env }: PastEffect
 
   const step = (service: TimeTravel, { to, by }: Extract<PastIntent, { ui: 'step' }>): void => {
     const held = state().holding ? view() : null;
-    move(
-      service,
-      () => {
-        // If the screen is held, step from the held moment.
-        if (held !== null) service.goTo(held.snapshot.at);
-        service.step(to, by);
-      },
-      by === -1 && hasEntryBeforeHistory(service, to)
-        ? historyStartMessage(service)
-        : cannotStepMessage(service, to, by),
-    );
+    const stepOnce = (): void => {
+      // If the display is paused, step from the paused time.
+      if (held !== null) service.goTo(held.snapshot.at);
+      service.step(to, by);
+    };
+    const isOutOfRange = by === -1 && hasEntryBeforeHistory(service, to);
+    move(service, stepOnce, isOutOfRange ? historyStartMessage(service) : cannotStepMessage(service, to, by));
   };
 
   const go = (service: TimeTravel, shown: ScreenLayout): void => {
@@ -144,10 +131,10 @@ function pastEffects({ travel, recording, view, state, change, env }: PastEffect
   const record = async (service: RecordingControls): Promise<void> => {
     const now = service.state();
     try {
-      if (now === null) showNote(`recording to ${shortPath(await service.start(), env.HOME)}: R ends it`);
+      if (now === null) showNote(`recording to ${shortPath(await service.start(), env.HOME)}; press R to stop`);
       else {
         await service.stop();
-        showNote(`recorded to ${shortPath(now.path, env.HOME)}: \`paws-top replay\` plays it`);
+        showNote(`recording saved to ${shortPath(now.path, env.HOME)}; play it with \`paws-top replay\``);
       }
     } catch (error) {
       showNote(toProblem(error).message);
@@ -155,7 +142,6 @@ function pastEffects({ travel, recording, view, state, change, env }: PastEffect
   };
 
   return {
-    /** Returns true if the intent was handled. */
     perform(intent: Intent, shown: ScreenLayout): boolean {
       const reason = refusalOf(state(), intent);
       if (reason !== null) {
@@ -167,9 +153,9 @@ function pastEffects({ travel, recording, view, state, change, env }: PastEffect
       else if (intent.ui === 'step') step(travel, intent);
       else if (intent.ui === 'go') go(travel, shown);
       else if (intent.ui === 'play') play(() => travel.play?.toggle());
-      else if (intent.ui === 'report') change(reportPressed(withoutNote(withoutLogMessage(state()))));
+      else if (intent.ui === 'report') change(toggleReport(withoutNote(withoutLogMessage(state()))));
       else if (intent.ui === 'speed') play(() => travel.play?.faster(intent.by));
-      // Viewing the past is like holding the screen, so the hold key returns to the live view.
+      // Viewing the past is like pausing the display, so the pause key returns to the live view.
       else if (intent.ui === 'now' || (intent.ui === 'hold' && state().past !== null)) move(travel, travel.toNow, '');
       else return false;
       return true;
@@ -177,8 +163,7 @@ function pastEffects({ travel, recording, view, state, change, env }: PastEffect
   };
 }
 
-/** Toggles the drill report. */
-const reportPressed = (state: UiState): UiState =>
+const toggleReport = (state: UiState): UiState =>
   state.layers.at(-1)?.kind === 'drill' ? closeTop(state) : toggleLayer(state, { kind: 'drill', top: null });
 
 /** Abbreviates the home directory in a path to `~`, as a shell does. */
@@ -190,14 +175,13 @@ function hasMoved(before: TimePosition, after: TimePosition): boolean {
 }
 
 function cannotStepMessage(travel: TimeTravel, to: 'second' | 'event' | 'incident', by: 1 | -1): string {
-  const recorded = travel.play !== null;
-  if (to !== 'second') return `there is no ${to} ${by === 1 ? 'after' : 'before'} this`;
+  if (to !== 'second') return `no ${by === 1 ? 'later' : 'earlier'} ${to}`;
   if (by === -1) return historyStartMessage(travel);
-  return recorded ? 'the recording ends here' : 'this is now';
+  return travel.play === null ? 'already at the live view' : 'end of the recording';
 }
 
 function historyStartMessage(travel: TimeTravel): string {
   const first = travel.position().range?.from ?? null;
-  if (first === null) return 'nothing is kept of the past';
-  return `${travel.play === null ? 'what is kept' : 'the recording'} begins at ${formatTimeOfDay(first)}`;
+  if (first === null) return 'no history is available';
+  return `the ${travel.play === null ? 'history' : 'recording'} starts at ${formatTimeOfDay(first)}`;
 }

@@ -10,7 +10,6 @@ const layersKeptInHistory: ReadonlySet<Layer['kind']> = new Set(['detail', 'even
 /** Whether the top layer follows the displayed time. */
 export const isHistoryLayerOnTop = (layers: UiState['layers']): boolean => historyLayers.has(layers.at(-1)?.kind);
 
-/** Whether the playback keys are active. */
 export const canControlPlayback = ({ replay, layers }: UiState): boolean =>
   replay && (isHistoryLayerOnTop(layers) || layers.at(-1)?.kind === 'help');
 
@@ -25,33 +24,23 @@ export function withDisplayedTime(state: UiState, at: number | null): UiState {
 /** Returns why a key is refused at the displayed time, or null if it is allowed. This is the only place that decides it. */
 export function refusalOf(state: UiState, intent: Intent): string | null {
   if (changesStack(intent) && state.frozen !== null) return state.frozen;
-  if (state.replay) return replayRefusalOf(intent);
+  if (state.replay) return replayRefusals[intent.ui] ?? null;
   if (state.past === null || (!changesStack(intent) && !liveOnlyIntents.has(intent.ui))) return null;
-  return `this is ${formatTimeOfDay(state.past)}: Esc returns to now, then press it again`;
+  return `not available while viewing ${formatTimeOfDay(state.past)}; press Esc for the live view`;
 }
 
 /** Read-only intents that still need the live stack. */
 const liveOnlyIntents: ReadonlySet<Intent['ui']> = new Set(['doctor', 'connections', 'sessions', 'refresh']);
 
-function replayRefusalOf({ ui }: Intent): string | null {
-  switch (ui) {
-    case 'logs':
-    case 'log-jump':
-      return 'this is a recording: it holds no logs';
-    case 'connections':
-      return 'this is a recording: there is nothing to connect to';
-    case 'sessions':
-      return 'this is a recording: it holds no sessions';
-    case 'doctor':
-      return 'this is a recording: there is no machine to examine';
-    case 'refresh':
-      return 'this is a recording: there is nobody to ask';
-    case 'record':
-      return 'this is a recording already';
-    default:
-      return null;
-  }
-}
+const replayRefusals: Readonly<Partial<Record<Intent['ui'], string>>> = {
+  logs: 'logs are not available in a replay',
+  'log-jump': 'logs are not available in a replay',
+  connections: 'connection strings are not available in a replay',
+  sessions: 'sessions are not available in a replay',
+  doctor: 'the doctor is not available in a replay',
+  refresh: 'cannot poll the members in a replay',
+  record: 'cannot record during a replay',
+};
 
 /** Intents of the history and replay keys. */
 export type PastIntent =

@@ -6,7 +6,7 @@ import type { Feature } from '../feature.ts';
 import { replaceTop, toggleLayer, type UiState } from '../layers.ts';
 
 export const sessionViews: readonly SessionView[] = ['sessions', 'clients', 'slow', 'refusals', 'keys'];
-const manyRows = 100;
+const largeListRows = 100;
 const subsets = ['all', 'running', 'waiting', 'blocking'] as const;
 
 /** The sessions list. `session` is the key of the selected row, or null for the first. */
@@ -109,10 +109,10 @@ export const sessionsFeature: Feature = {
           .then((query) => add(layer, { query }));
       }
       if (!explains) return;
-      add(layer, { plan: 'asking …' });
+      add(layer, { plan: 'loading …' });
       void sessions
         .explain(row)
-        .catch((error: unknown) => `none: ${messageOf(error)}`)
+        .catch((error: unknown) => `not available: ${messageOf(error)}`)
         .then((plan) => add(layer, { plan }));
     }
 
@@ -120,7 +120,7 @@ export const sessionsFeature: Feature = {
       const row = sessionOf(layer);
       const action = `${row?.system}.end-session`;
       if (row === undefined || !actions?.list().some(({ id }) => id === action)) {
-        change(withNote(state(), 'only a session of a database can be ended', false));
+        change(withNote(state(), 'select a database session to end', false));
         return true;
       }
       const { system, member, id } = row;
@@ -151,7 +151,7 @@ export const sessionsFeature: Feature = {
         const unsubscribe = sessions?.latest.subscribe(() => {
           const rows = sessions.latest.get()?.rows.length ?? 0;
           // A long list is not redrawn here; it waits for the regular once-per-second frame.
-          if (listOf(state()) !== undefined && Math.min(before, rows) < manyRows) redraw();
+          if (listOf(state()) !== undefined && Math.min(before, rows) < largeListRows) redraw();
           before = rows;
         });
         return () => {

@@ -1,6 +1,13 @@
 import type { RowClient, RowMember, SessionsState } from '../../systems/kit/sessions.ts';
 import { applyFilter, filterFor } from '../../text/filter.ts';
-import { type Column, createTableSection, type Sort, type TableSection } from '../../text/table.ts';
+import {
+  type Column,
+  createTableSection,
+  leftAlignedColumn,
+  rightAlignedColumn,
+  type Sort,
+  type TableSection,
+} from '../../text/table.ts';
 import type { SessionDetailLayer, SessionListLayer } from './feature.ts';
 
 /** The details of one row. Facts with empty text are not shown. */
@@ -47,14 +54,7 @@ export function createListing<Row extends RowMember>(parts: ListingDefinition<Ro
       const kept = applyFilter(filterFor(options.filter), shown(rows(response), options), (row) =>
         [row.member, ...words(row)].join(' '),
       );
-      const table = createTableSection({
-        columns,
-        rows: kept,
-        key: (row) => row.key,
-        trouble: () => null,
-        sort: options.sort,
-        dim,
-      });
+      const table = createTableSection({ columns, rows: kept, key: (row) => row.key, sort: options.sort, dim });
       tableCache.set(response, { key, table });
       return table;
     },
@@ -65,53 +65,31 @@ export function createListing<Row extends RowMember>(parts: ListingDefinition<Ro
   };
 }
 
-/** A column as wide as its longest text, up to `max`. `stays` is the column's `keep` priority. */
-export const nameColumn = <Row>(
-  title: string,
-  keepPriority: number,
-  max: number,
-  getValue: (row: Row) => string,
-): Column<Row> => ({
-  id: title,
-  title,
-  kind: 'identity',
-  width: title.length + 1,
-  grows: { by: 'content', max },
-  keep: keepPriority,
-  cell: getValue,
-  sort: getValue,
-});
+/** A column as wide as its longest text, up to `max`. */
+export const nameColumn = <Row>(title: string, keep: number, max: number, read: (row: Row) => string): Column<Row> =>
+  leftAlignedColumn(title, title, title.length + 1, keep, { grows: { by: 'content', max }, cell: read, sort: read });
 
 /** A column that takes the remaining width. */
-export const textColumn = <Row>(title: string, keepPriority: number, getValue: (row: Row) => string): Column<Row> => ({
-  ...nameColumn(title, keepPriority, 0, (row: Row) => getValue(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
+export const textColumn = <Row>(title: string, keep: number, read: (row: Row) => string): Column<Row> => ({
+  ...nameColumn(title, keep, 0, (row: Row) => read(row).slice(0, 400).replace(/\s+/g, ' ').trim()),
   width: 16,
   grows: { by: 'room', max: 300 },
 });
 
 export const numberColumn = <Row>(
   title: string,
-  keepPriority: number,
+  keep: number,
   width: number,
-  getValue: (row: Row) => number | null,
-  write: (value: number) => string,
-): Column<Row> => ({
-  id: title,
-  title,
-  kind: 'figure',
-  width,
-  keep: keepPriority,
-  sort: getValue,
-  cell(row) {
-    const value = getValue(row);
-    return value === null ? '' : write(value);
-  },
-});
+  read: (row: Row) => number | null,
+  format: (value: number) => string,
+): Column<Row> =>
+  rightAlignedColumn(title, title, width, keep, {
+    sort: read,
+    cell(row) {
+      const value = read(row);
+      return value === null ? '' : format(value);
+    },
+  });
 
-export const memberColumn = nameColumn<RowMember>(
-  'MEMBER',
-  5,
-  16,
-  ({ member, leads }) => `${member}${leads ? ' ★' : ''}`,
-);
+export const memberColumn = nameColumn<RowMember>('MEMBER', 5, 16, (row) => `${row.member}${row.leads ? ' ★' : ''}`);
 export const clientColumn = nameColumn<RowClient>('CLIENT', 7, 24, ({ client }) => client);

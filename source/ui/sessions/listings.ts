@@ -24,7 +24,8 @@ import {
   textColumn,
 } from './listing.ts';
 
-const applicationSuffix = (application: string): string => (application === '' ? '' : `, as "${application}"`);
+const applicationSuffix = (application: string): string => (application === '' ? '' : `, application "${application}"`);
+const formatMs = (ms: number): string => `${rate(ms)} ms`;
 const stateOf = ({ state, waits }: BlockingTreeSession): string => waits ?? state.replace('idle in', 'in');
 
 const subsets: Readonly<Record<SessionListLayer['only'], (row: BlockingTreeSession) => boolean>> = {
@@ -36,7 +37,7 @@ const subsets: Readonly<Record<SessionListLayer['only'], (row: BlockingTreeSessi
 
 const sessions = createListing<BlockingTreeSession>({
   title: 'Sessions',
-  empty: 'nobody is connected',
+  empty: 'no clients are connected',
   rows: ({ rows }) => rows,
   shown(rows, { only, sort }) {
     const kept = rows.filter(subsets[only]);
@@ -45,7 +46,7 @@ const sessions = createListing<BlockingTreeSession>({
   },
   told({ rows }) {
     const waiting = rows.filter(({ blockedBy }) => blockedBy.length > 0).length;
-    return [String(rows.length), ...(waiting === 0 ? [] : [`${waiting} held up`])];
+    return [String(rows.length), ...(waiting === 0 ? [] : [`${waiting} blocked`])];
   },
   columns: [
     {
@@ -62,9 +63,9 @@ const sessions = createListing<BlockingTreeSession>({
       cell: (row) => span(sanitizeText(stateOf(row)), row.blockedBy.length > 0 ? 'strong' : 'plain'),
     },
     { ...textColumn<BlockingTreeSession>('QUERY', 4, ({ query }) => query), width: 12 },
-    numberColumn('HOLDS UP', 6, 8, ({ holdsUp }) => holdsUp || null, String),
+    numberColumn('BLOCKS', 6, 7, ({ holdsUp }) => holdsUp || null, String),
     numberColumn('XACT', 2, 4, ({ transactionMs = null }) => transactionMs, age),
-    numberColumn('FOR', 6, 4, ({ sinceMs }) => sinceMs, age),
+    numberColumn('TIME', 6, 4, ({ sinceMs }) => sinceMs, age),
   ],
   dim: ({ state, holdsUp }) => state === 'idle' && holdsUp === 0,
   words: (row) => [row.id, row.client, row.user, row.database, row.application, row.state, row.waits ?? '', row.query],
@@ -76,15 +77,18 @@ const sessions = createListing<BlockingTreeSession>({
       const other = rows.find(({ key }) => key === wanted);
       // PostgreSQL reports pid 0 for a prepared transaction, because no session holds it.
       if (other === undefined) return id === '0' ? 'a prepared transaction' : id;
-      return `${id} of ${other.client} (${other.state} for ${elapsed(other.sinceMs)})`;
+      return `${id} from ${other.client} (${other.state} for ${elapsed(other.sinceMs)})`;
     });
     return {
       title: [row.member, `session ${row.id}`],
       facts: [
-        ['client', `${client}: ${user === '' ? 'nobody' : user} in ${database}${applicationSuffix(application)}`],
-        ['state', `${state} for ${elapsed(sinceMs)}${waits === null ? '' : `, waits: ${waits}`}`],
-        ['held by', list(blockers)],
-        ['holds up', holdsUp === 0 ? '' : plural(holdsUp, 'session')],
+        [
+          'client',
+          `${client}: ${user === '' ? 'no user' : `user ${user}`}, database ${database}${applicationSuffix(application)}`,
+        ],
+        ['state', `${state} for ${elapsed(sinceMs)}${waits === null ? '' : `, wait event ${waits}`}`],
+        ['blocked by', list(blockers)],
+        ['blocks', holdsUp === 0 ? '' : plural(holdsUp, 'session')],
         ['plan', plan],
         [state === 'active' ? 'query' : 'last query', query],
         [
@@ -98,7 +102,7 @@ const sessions = createListing<BlockingTreeSession>({
 
 const clients = createListing<ClientConnectionGroup>({
   title: 'Clients',
-  empty: 'nobody is connected',
+  empty: 'no clients are connected',
   rows: ({ talks = [] }) => talks,
   columns: [
     clientColumn,
@@ -113,7 +117,7 @@ const clients = createListing<ClientConnectionGroup>({
     title: [client, member],
     facts: [
       ['client', `${client}${applicationSuffix(list(applications))}`],
-      ['has', `${plural(connections, 'connection')} to ${member} (${role})`],
+      ['connected', `${plural(connections, 'connection')} to ${member} (${role})`],
       ['state', states.join(', ')],
       ['oldest', ageMs === null ? '' : elapsed(ageMs)],
     ],
@@ -122,40 +126,34 @@ const clients = createListing<ClientConnectionGroup>({
 
 const slow = createListing<SlowCommand & RowMember & RowClient>({
   title: 'Slow log',
-  empty: 'no Redis has a slow command in its log',
+  empty: 'the Redis slow logs are empty',
   rows: (response) => response.slow ?? [],
   columns: [
     memberColumn,
     { ...clientColumn, keep: 3 },
     textColumn('COMMAND', 9, ({ command }) => command),
-    numberColumn(
-      'TOOK',
-      8,
-      9,
-      ({ tookMs }) => tookMs,
-      (ms) => `${rate(ms)} ms`,
-    ),
-    numberColumn('AT', 4, 8, ({ at }) => at, formatTimeOfDay),
+    numberColumn('DURATION', 8, 9, ({ tookMs }) => tookMs, formatMs),
+    numberColumn('TIME', 4, 8, ({ at }) => at, formatTimeOfDay),
   ],
   words: ({ client, application, command }) => [client, application, command],
   about: ({ member, id, client, application, tookMs, at, command }) => ({
     title: [member, `entry ${id}`],
     facts: [
       ['client', `${client}${applicationSuffix(application)}`],
-      ['took', `${rate(tookMs)} ms, on ${new Date(at).toDateString()} at ${formatTimeOfDay(at)}`],
+      ['duration', `${formatMs(tookMs)}, on ${new Date(at).toDateString()} at ${formatTimeOfDay(at)}`],
       ['command', command],
     ],
   }),
 });
 
 const refusals = createListing<RefusalCounter & RowMember>({
-  title: 'Refusals',
-  empty: 'no Redis has refused or evicted anything',
+  title: 'Rejections',
+  empty: 'Redis reports no rejections or evictions',
   rows: (response) => response.refusals ?? [],
   columns: [
     memberColumn,
-    nameColumn('WHAT', 9, 16, ({ id }) => id),
-    textColumn('WHY', 3, ({ why }) => why),
+    nameColumn('COUNTER', 9, 16, ({ id }) => id),
+    textColumn('REASON', 3, ({ why }) => why),
     numberColumn('NEW', 4, 7, ({ added }) => added || null, count),
     numberColumn('COUNT', 8, 11, (row) => row.count, count),
   ],
@@ -163,20 +161,20 @@ const refusals = createListing<RefusalCounter & RowMember>({
   about: (row) => ({
     title: [row.member, row.id],
     facts: [
-      ['why', row.why],
-      ['count', `${count(row.count)} since it was started, ${count(row.added)} since this list was opened`],
+      ['reason', row.why],
+      ['count', `${count(row.count)} since the server started, ${count(row.added)} since this list was opened`],
     ],
   }),
 });
 
 const keys = createListing<LargeKey & RowMember>({
   title: 'Largest keys',
-  empty: 'no Redis master has a key',
+  empty: 'the Redis masters have no keys',
   rows: (response) => response.keys ?? [],
   told({ scans = [], unread }, isHeld) {
     const sum = (of: 'scanned' | 'total'): string => count(scans.reduce((all, scan) => all + scan[of], 0));
-    if (scans.every(({ done }) => done)) return [`of ${unread.length === 0 ? 'all ' : ''}${sum('scanned')}`];
-    return [`${sum('scanned')} of ${sum('total')}`, isHeld ? 'stopped' : 'Space stops'];
+    if (scans.every(({ done }) => done)) return [`${unread.length === 0 ? 'all ' : ''}${sum('scanned')} scanned`];
+    return [`${sum('scanned')} of ${sum('total')} scanned`, isHeld ? 'paused' : 'Space pauses'];
   },
   columns: [
     memberColumn,
@@ -189,7 +187,7 @@ const keys = createListing<LargeKey & RowMember>({
   about: (row) => ({
     title: [row.member, row.database],
     facts: [
-      ['size', `a ${row.type} of about ${count(row.bytes)} bytes`],
+      ['size', `about ${count(row.bytes)} bytes (${row.type})`],
       ['key', row.name],
     ],
   }),

@@ -1,5 +1,5 @@
 import { frameInnerSize } from '../../text/box.ts';
-import { paintLine, type Spans, span } from '../../text/spans.ts';
+import { paintLine, type Spans, span, titleSpans } from '../../text/spans.ts';
 import { padToWidth, sanitizeText, wrap } from '../../text/text.ts';
 import { drawListWithDetails } from '../frame/chooser.ts';
 import type { RenderedScreen, ScreenArea, ScreenModel } from '../frame/screen.ts';
@@ -8,11 +8,6 @@ import { frameFor } from '../overview/layout.ts';
 import { type SessionDetailLayer, type SessionListLayer, sessionViews } from './feature.ts';
 import type { RowDetails } from './listing.ts';
 import { sessionListings } from './listings.ts';
-
-const titleOf = ([first = '', ...rest]: readonly string[]): Spans => [
-  span(sanitizeText(first), 'strong'),
-  ...rest.flatMap((text) => [span(' ── ', 'faint'), span(sanitizeText(text))]),
-];
 
 /** Draws client activity in all databases, one tab at a time, with the selected row's details below. */
 export function sessionsScreen(
@@ -27,13 +22,16 @@ export function sessionsScreen(
   const picked = table.keys.find((key) => key === session) ?? table.keys[0];
   const subset = view === 'sessions' && only !== 'all' ? [`only ${only}`] : [];
   const title = [
-    ...titleOf([listing.title, ...(sessions === null ? [] : listing.told(seen, state.holding)), ...subset]),
+    ...titleSpans(listing.title, ...(sessions === null ? [] : listing.told(seen, state.holding)), ...subset),
     ...seen.unread.flatMap((text) => [span(' ── ', 'faint'), span('? ', 'warning'), span(sanitizeText(text))]),
   ];
-  const none = seen.unread.length > 0 ? 'nothing from those who answer' : listing.empty;
-  const empty = sessions === null ? 'asking …' : filter === '' && subset.length === 0 ? none : 'nothing matches';
+  const none = seen.unread.length > 0 ? 'no results from the members that answered' : listing.empty;
+  const empty = sessions === null ? 'loading …' : filter === '' && subset.length === 0 ? none : 'no row matches';
   const known = listing.about(seen, picked);
-  const about = known && { title: titleOf(known.title), lines: ({ columns }: ScreenArea) => linesOf(known, columns) };
+  const about = known && {
+    title: titleSpans(...known.title),
+    lines: ({ columns }: ScreenArea) => linesOf(known, columns),
+  };
   const { lines, shown } = drawListWithDetails({ title, table, picked, filter, empty, about }, model, {
     ...body,
     lines: body.lines - 1,
@@ -66,7 +64,7 @@ export function sessionScreen(
   const known = wrappedLinesCache.get(more);
   const lines = known?.columns === columns ? known.lines : linesOf(about, columns);
   wrappedLinesCache.set(more, { columns, lines });
-  return drawScrollable(titleOf(about.title), lines, top, model, body);
+  return drawScrollable(titleSpans(...about.title), lines, top, model, body);
 }
 
 const nameColumns = 11;

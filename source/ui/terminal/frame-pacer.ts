@@ -1,10 +1,9 @@
 import type { Clock } from '../frame/use-view.ts';
 
 /**
- * Limits the frame rate under heavy output. Over a slow link, buffers can hold seconds of output. So each frame is
+ * Limits the frame rate under heavy output, because a slow link can buffer seconds of it. After `open`, each frame is
  * followed by a status query that every terminal answers in sequence (DSR, `ESC[5n`: ECMA-48 8.3.35), and the next
- * frame waits for the reply. This bounds the data in flight and keeps the screen current. No queries are sent until
- * `open` is called.
+ * frame waits for the reply. This bounds the data in flight and keeps the screen current.
  */
 export type FramePacer = {
   /** Starts sending a query after each frame. Returns a function that stops it. */
@@ -59,9 +58,9 @@ const unsolicitedWindowMs = 300;
 export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
   let opened = 0;
   let closed = false;
-  let kind: 'unknown' | 'answers' | 'mute' = 'unknown';
+  let terminal: 'unknown' | 'responsive' | 'unresponsive' = 'unknown';
   /** Frames that are waiting for their reply, oldest first. */
-  let inFlight: { readonly at: number; readonly bytes: number; readonly own: boolean }[] = [];
+  let inFlight: { readonly at: number; readonly bytes: number; readonly isPaced: boolean }[] = [];
   /** Whether frames are waiting for a reply. Cleared when the reply times out. */
   let expecting = false;
   let missed = 0;
@@ -82,13 +81,17 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
 
   const interval = (): number => {
     const byBytes = Math.min(maxIntervalMs, frameBytes / bytesPerMs);
-    return Math.max(kind === 'mute' ? maxIntervalMs : minIntervalMs, byBytes, roundTripMs * roundTripFactor);
+    return Math.max(
+      terminal === 'unresponsive' ? maxIntervalMs : minIntervalMs,
+      byBytes,
+      roundTripMs * roundTripFactor,
+    );
   };
   const isBusy = (): boolean =>
-    kind === 'answers' && expecting && inFlight.reduce((sum, frame) => sum + frame.bytes, 0) > maxBytesInFlight;
+    terminal === 'responsive' && expecting && inFlight.reduce((sum, frame) => sum + frame.bytes, 0) > maxBytesInFlight;
 
-  const sendQuery = (size: number, own: boolean): void => {
-    inFlight.push({ at: clock.now(), bytes: size, own });
+  const sendQuery = (size: number, isPaced: boolean): void => {
+    inFlight.push({ at: clock.now(), bytes: size, isPaced });
     if (!expecting) lastReplyAt = clock.now();
     expecting = true;
     write(statusQuery);
@@ -98,8 +101,8 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
     expecting = false;
     missed += 1;
     // Stop waiting for a reply that was lost. If the terminal has never replied, all its replies may still arrive.
-    if (kind === 'answers') inFlight = [];
-    else if (missed >= maxMissedReplies) kind = 'mute';
+    if (terminal === 'responsive') inFlight = [];
+    else if (missed >= maxMissedReplies) terminal = 'unresponsive';
   };
 
   const schedule = (): void => {
@@ -107,7 +110,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
     cancel = () => {};
     if (closed || (waiting === null && keyWaiting === null)) return;
     const now = clock.now();
-    const timeoutMs = kind === 'answers' ? Math.max(replyTimeoutMs, roundTripMs * 3) : firstReplyTimeoutMs;
+    const timeoutMs = terminal === 'responsive' ? Math.max(replyTimeoutMs, roundTripMs * 3) : firstReplyTimeoutMs;
     if (expecting && now - lastReplyAt >= timeoutMs) giveUp();
     if (keyWaiting !== null && !isBusy()) {
       const draw = keyWaiting;
@@ -154,13 +157,13 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
       const total = bytes();
       const size = total === null ? null : total - writtenBytes;
       writtenBytes = total ?? 0;
-      const own = drawing;
+      const isPaced = drawing;
       drawing = false;
       if (opened === 0 || closed || size === 0) return;
       // Smooth over recent frames, so that one small frame does not raise the frame rate too much.
-      if (own && size !== null) frameBytes = Math.max(size, frameBytes * 0.7 + size * 0.3);
-      if (kind === 'mute') return;
-      sendQuery(size ?? 0, own);
+      if (isPaced && size !== null) frameBytes = Math.max(size, frameBytes * 0.7 + size * 0.3);
+      if (terminal === 'unresponsive') return;
+      sendQuery(size ?? 0, isPaced);
       writtenBytes = bytes() ?? 0;
     },
 
@@ -169,11 +172,11 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
         unsolicitedAt = clock.now();
         return;
       }
-      kind = 'answers';
+      terminal = 'responsive';
       lastReplyAt = clock.now();
       const frame = inFlight.shift();
       // Measure the round trip only on paced frames, which had the link to themselves.
-      if (frame?.own) roundTripMs = lastReplyAt - frame.at;
+      if (frame?.isPaced) roundTripMs = lastReplyAt - frame.at;
       expecting = inFlight.length > 0;
       if (!expecting) onDrained?.();
       schedule();
@@ -182,7 +185,7 @@ export function createFramePacer({ clock, write, bytes }: Options): FramePacer {
     quiet() {
       closed = true;
       cancel();
-      if (clock.now() - unsolicitedAt < unsolicitedWindowMs && kind !== 'mute') sendQuery(0, false);
+      if (clock.now() - unsolicitedAt < unsolicitedWindowMs && terminal !== 'unresponsive') sendQuery(0, false);
       if (!expecting) return null;
       // Allow a slow link its last round-trip time plus a margin, up to the exit timeout.
       const ms = Math.min(exitTimeoutMs, Math.max(300, roundTripMs * 1.5));

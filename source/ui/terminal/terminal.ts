@@ -13,7 +13,6 @@ import type { FramePacer } from './frame-pacer.ts';
 
 /** Why the UI exits. `error` is printed after the terminal is restored. `gone` means there is no terminal to restore. */
 export type ExitReason = { readonly code: number; readonly error?: unknown; readonly gone?: true };
-/** The exit reason when the terminal has been closed or disconnected. */
 export const hangupExit: ExitReason = { code: 128 + constants.signals.SIGHUP, gone: true };
 
 type Streams = {
@@ -69,7 +68,6 @@ export function guardTerminal(streams: Streams): GuardedTerminal {
   let isDraining = false;
   let reclaiming = false;
   const listeners = new Set<() => void>();
-  /** Stops filtering terminal reports out of stdin. */
   let stopIntercepting = () => {};
   const leave = (reason: ExitReason, canForce = true): void => {
     if (waiting || isDraining) {

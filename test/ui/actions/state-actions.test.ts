@@ -48,7 +48,7 @@ const layers: readonly Layer[] = [
   { kind: 'confirm', plan: plan(), typed: '', trouble: null },
   { kind: 'leave' },
   { kind: 'actions', of: 'selection', subjects, index: 0, filter: '', note: null },
-  { kind: 'action-ask', action: setting, targets: subjects, typed: '', trouble: null },
+  { kind: 'action-input', action: setting, targets: subjects, typed: '', trouble: null },
   dialog,
   { kind: 'action-progress', top: null, from: null },
   { kind: 'connections', index: 0, said: null, looking: false },
