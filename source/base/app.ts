@@ -14,7 +14,6 @@ export type App =
     }
   | { readonly command: string };
 
-/** Reports a validation error, optionally with the offending key. */
 type Fail = (problem: string, key?: string) => never;
 
 /** Parses a URL, an app object, or a list of either. Calls `fail` if the value is invalid. */

@@ -33,7 +33,7 @@ export function duration(ms: number | null): string {
   const rounded = Math.max(0, Math.round(ms));
   if (rounded < 1000) return `${rounded} ms`;
   const seconds = Math.round(rounded / 1000);
-  return seconds < 60 ? `${seconds} s` : coarse(seconds);
+  return seconds < 60 ? `${seconds} s` : formatLargestUnit(seconds);
 }
 
 /** Formats a duration for table columns: `<1s`, `4s`, `2m`, `3h`, `5d`. */
@@ -41,7 +41,7 @@ export function age(ms: number | null): string {
   if (ms === null || !Number.isFinite(ms)) return none;
   if (ms < 1000) return '<1s';
   const seconds = Math.floor(ms / 1000);
-  return seconds < 60 ? `${seconds}s` : coarse(seconds);
+  return seconds < 60 ? `${seconds}s` : formatLargestUnit(seconds);
 }
 
 /** Formats a duration with up to two units: `14 s`, `2m 14s`, `3h 02m`. */
@@ -53,7 +53,7 @@ export function elapsed(ms: number): string {
   return `${Math.floor(seconds / 3600)}h ${two(Math.floor((seconds % 3600) / 60))}m`;
 }
 
-function coarse(seconds: number): string {
+function formatLargestUnit(seconds: number): string {
   if (seconds < 3600) return `${Math.floor(seconds / 60)}m`;
   if (seconds < 86_400) return `${Math.floor(seconds / 3600)}h`;
   return `${Math.floor(seconds / 86_400)}d`;
@@ -67,26 +67,26 @@ export function count(value: number | null): string {
     .replace(/\B(?=(\d{3})+$)/g, ' ');
 }
 
-/** A rate: `0.4`, `41`, `1 204`. */
+/** Formats a rate: `0.4`, `41`, `1 204`. */
 export function rate(value: number | null): string {
   return value !== null && value > 0 && value < 9.95 ? value.toFixed(1) : count(value);
 }
 
-/** Replication lag in bytes: `0`, `1.2M`. */
+/** Formats replication lag in bytes: `0`, `1.2M`. */
 export const lag = (value: number | null): string => bytes(value);
 
 /** Returns the display name of a role: `sync_standby` → `sync standby`, Redis's `slave` → `replica`. */
 export const roleName = (role: string | null): string =>
   role === 'slave' ? 'replica' : (role?.replaceAll('_', ' ') ?? none);
 
-/** `a`, `a and b`, `a, b and c`; more than five: `a, b, c and 9 more`. */
+/** Formats names as `a`, `a and b` or `a, b and c`; more than five: `a, b, c and 9 more`. */
 export function list(names: readonly string[]): string {
   const shown = names.length > 5 ? [...names.slice(0, 3), `${names.length - 3} more`] : names;
   if (shown.length < 2) return shown[0] ?? '';
   return `${shown.slice(0, -1).join(', ')} and ${shown.at(-1)}`;
 }
 
-/** `1 member`, `2 members`. */
+/** Formats a count with its noun: `1 member`, `2 members`. */
 export const plural = (value: number, word: string): string => `${value} ${word}${value === 1 ? '' : 's'}`;
 
 // CSI, OSC (ended by BEL or ST) and two-character escapes.

@@ -27,20 +27,15 @@ export function hostOf(address: string): string {
 
 /** Returns the most frequent non-null value and its count (the first wins a tie); null if there is none. */
 export function mostFrequent<T>(values: readonly (T | null)[]): { readonly value: T; readonly votes: number } | null {
-  const votes = new Map<T, number>();
-  for (const value of values) {
-    if (value !== null) votes.set(value, (votes.get(value) ?? 0) + 1);
-  }
-  let best: { value: T; votes: number } | null = null;
-  for (const [value, number] of votes) {
-    if (best === null || number > best.votes) best = { value, votes: number };
-  }
-  return best;
+  const groups = Map.groupBy(
+    values.filter((value) => value !== null),
+    (value) => value,
+  );
+  return (
+    [...groups].map(([value, { length }]) => ({ value, votes: length })).sort((a, b) => b.votes - a.votes)[0] ?? null
+  );
 }
 
 /** Returns the largest non-null value; null if there is none. */
 export const maxOrNull = (values: readonly (number | null)[]): number | null =>
-  values.reduce<number | null>(
-    (best, value) => (value !== null && (best === null || value > best) ? value : best),
-    null,
-  );
+  values.reduce((max, value) => (value !== null && (max === null || value > max) ? value : max), null);

@@ -22,12 +22,7 @@ export type Reading<T> = {
 export const neverRead: Reading<never> = { status: 'absent', value: null, at: null, tookMs: null, problem: null };
 
 /** The probe results kept for a member between polls. The status is derived from them and the current time. */
-export type ProbeHistory<T> = {
-  readonly value: T | null;
-  readonly at: number | null;
-  readonly tookMs: number | null;
-  readonly problem: Problem | null;
-};
+export type ProbeHistory<T> = Omit<Reading<T>, 'status'>;
 
 /** Ages, in poll intervals, after which a response counts as stale and as failed. */
 const staleAfter = 1.5;
@@ -37,12 +32,11 @@ const failedAfter = 2.5;
  * Derives a reading's status from its age: ok up to 1.5 intervals, stale up to 2.5, then failed. Any error other than a
  * timeout fails it immediately, since waiting would not help. A hung probe makes the reading stale by age alone.
  */
-export function toReading<T>(attempts: ProbeHistory<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
-  return { ...attempts, status: present ? statusOf(attempts, now, intervalMs) : 'absent' };
+export function toReading<T>(history: ProbeHistory<T>, now: number, intervalMs: number, present: boolean): Reading<T> {
+  return { ...history, status: present ? statusOf(history, now, intervalMs) : 'absent' };
 }
 
-function statusOf(attempts: ProbeHistory<unknown>, now: number, intervalMs: number): ReadingStatus {
-  const { at, problem } = attempts;
+function statusOf({ at, problem }: ProbeHistory<unknown>, now: number, intervalMs: number): ReadingStatus {
   if (at === null) return problem === null ? 'stale' : 'failed';
   if (problem !== null && problem.kind !== 'timeout') return 'failed';
   const age = now - at;

@@ -1,6 +1,5 @@
 import { type Container, serviceAt, withoutHost } from './topology.ts';
 
-/** The container fields that determine its display name. */
 type Named = Pick<Container, 'name' | 'service' | 'replica'>;
 
 /** Returns a container's display name: its replica name (`api-2`), else its service, else its container name. */
@@ -10,11 +9,10 @@ export const displayName = (container: Named): string => container.replica ?? se
 export const finalName = (name: string): string => name.replace(/^[0-9a-f]{12}_/, '');
 
 /**
- * Returns a function that gives the `replica` field for a container of this stack: nothing where its service has one container.
- *
- * The number is read from the container's name, because events, recordings and log archives keep no labels. Compose names replicas
- * `PROJECT-SERVICE-N`, with underscores in version 1 and in podman-compose, and refuses to scale a service that has a
- * `container_name` (compose-spec, "container_name"). A Swarm task or a renamed container goes by its own name.
+ * Returns a function that computes a container's `replica` field, which is omitted if its service has one container.
+ * The number comes from the container's name, because events, recordings and log archives keep no labels. Compose names
+ * replicas `PROJECT-SERVICE-N` (with underscores in version 1 and podman-compose) and refuses to scale a service that has
+ * a `container_name` (compose-spec). A Swarm task or a renamed container keeps its own name.
  */
 export function replicaNamer(stack: readonly Named[]): (container: Named) => Pick<Container, 'replica'> {
   const services = Map.groupBy(stack, serviceAt);

@@ -25,14 +25,14 @@ export const latencyMultiplier = (): number =>
 /** Sources of CPU load and network latency. Tests of hung members replace them to get fixed timeouts. */
 export const machine = { running: runnable, roundTripMs: maxRoundTripMs };
 
-let lastSample = { at: Number.NEGATIVE_INFINITY, patience: 1 };
+let lastSample = { at: Number.NEGATIVE_INFINITY, multiplier: 1 };
 
 /** Returns the factor by which timeouts are extended now: high CPU load or latency slows down healthy members too. */
 export function timeoutMultiplier(): number {
   const now = performance.now();
   if (now - lastSample.at > loadSampleIntervalMs)
-    lastSample = { at: now, patience: loadMultiplierFor(machine.running(), availableParallelism()) };
-  return lastSample.patience + latencyMultiplier() - 1;
+    lastSample = { at: now, multiplier: loadMultiplierFor(machine.running(), availableParallelism()) };
+  return lastSample.multiplier + latencyMultiplier() - 1;
 }
 
 export const loadMultiplierFor = (running: number, processors: number): number =>

@@ -59,12 +59,7 @@ export type PatroniProbeResult = {
   readonly dcsLastSeen: number | null;
   readonly tags: Readonly<Record<string, unknown>>;
   /** The replication connections of this primary. */
-  readonly streams: readonly {
-    readonly name: string;
-    readonly state: string;
-    readonly syncState: string;
-    readonly address: string | null;
-  }[];
+  readonly streams: readonly Readonly<{ name: string; state: string; syncState: string; address: string | null }>[];
   readonly cluster: PatroniCluster | null;
   readonly history: readonly PatroniHistoryEntry[] | null;
   /** From GET /config (docs/dynamic_configuration.rst), with defaults filled in; null if it could not be fetched. */
@@ -131,18 +126,11 @@ export type PostgresProbeResult = {
     /** The longest time that a commit has been waiting for a streaming sync standby. */
     readonly syncMs?: number;
     /** Lock waits: the number of waiting sessions, the longest wait, and the root blocker (which is not waiting itself). */
-    readonly locks?: {
-      readonly sessions: number;
-      readonly ms: number;
-      readonly by: BlockingSession | null;
-    };
+    readonly locks?: { readonly sessions: number; readonly ms: number; readonly by: BlockingSession | null };
     /** The oldest transaction that blocks vacuum; `ms` is how long it has been open. */
     readonly old?: BlockingSession;
     /** Connections are (nearly) exhausted: `of` is the limit for ordinary roles, `by` lists the heaviest clients. */
-    readonly crowded?: {
-      readonly of: number;
-      readonly by: readonly (PostgresCaller & { readonly connections: number })[];
-    };
+    readonly crowded?: Readonly<{ of: number; by: readonly (PostgresCaller & { readonly connections: number })[] }>;
     /** No connection slot is free for an ordinary role. */
     readonly full?: true;
   };
@@ -150,11 +138,7 @@ export type PostgresProbeResult = {
    * Inactive replication slots that retain too much WAL: half of max_slot_wal_keep_size or, without that limit, more
    * than max_wal_size. `bytes` is null if the WAL was already removed. Absent if there are no such slots.
    */
-  readonly slots?: readonly {
-    readonly name: string;
-    readonly bytes: number | null;
-    readonly limitBytes: number | null;
-  }[];
+  readonly slots?: readonly Readonly<{ name: string; bytes: number | null; limitBytes: number | null }>[];
   /** On a primary: the databases that an in-place restore has not filled yet. Absent where there are none. */
   readonly partlyRestored?: readonly string[];
   /** Time since this standby's WAL receiver last heard from the primary; absent if it is under a few seconds. */
@@ -188,12 +172,7 @@ export type RedisProbeResult = {
   readonly replicationIds?: readonly string[];
   /** Replication offset: master_repl_offset, or slave_repl_offset on a replica. */
   readonly offset: number;
-  readonly replicas: readonly {
-    readonly address: string;
-    readonly state: string;
-    readonly offset: number;
-    readonly lagSeconds: number;
-  }[];
+  readonly replicas: readonly Readonly<{ address: string; state: string; offset: number; lagSeconds: number }>[];
   readonly opsPerSecond: number;
   readonly memoryBytes: number;
   readonly maxMemoryBytes: number | null;
@@ -205,9 +184,8 @@ export type RedisProbeResult = {
   /** A replica that no Sentinel promotes (`replica-priority 0`). */
   readonly neverMaster?: true;
   /**
-   * Why all writes are rejected: `maxmemory` is reached and nothing can be evicted, the append-only file or the last
-   * snapshot could not be written, fewer than `min-replicas-to-write` replicas are in sync, or its Redis Cluster lacks
-   * nodes.
+   * Why all writes are rejected: `maxmemory` is reached and nothing can be evicted, the append-only file or last snapshot
+   * could not be written, fewer than `min-replicas-to-write` replicas are in sync, or its Redis Cluster lacks nodes.
    */
   readonly full?: 'memory' | 'disk' | 'snapshot' | 'replicas' | 'cluster';
 };

@@ -4,9 +4,8 @@ const size = (): number =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.space_size ?? 0;
 
 /**
- * Keeps V8's young generation near its startup size. By default it grows past 32 MB in a long-running process, using 40
- * MB to save 0.2 % of a core. V8 also shrinks it when idle; if it could not grow back, GC would stay three times
- * slower.
+ * Keeps V8's young generation near its startup size. By default it grows past 32 MB, which costs 40 MB to save 0.2 % of
+ * a core. V8 also shrinks it when idle; if it could not grow back, garbage collection would stay three times slower.
  */
 export function holdYoungGeneration(): void {
   const targetSize = size(); // the size reached during startup

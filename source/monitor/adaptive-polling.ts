@@ -5,12 +5,11 @@ import type { System } from '../systems/system.ts';
 import { systems } from '../systems/systems.ts';
 import { metricKinds, trackedMetrics } from './tracked-metrics.ts';
 
-/** The poll interval while fast polling is active. */
 const fastIntervalMs = 150;
 /** Fast polling lasts this long after the last sign of a problem, unless the stack recovers sooner. */
 const fastPollingMs = 60_000;
 /** Fast polling ends once the stack has been healthy for this long. */
-const calmMs = 2_000;
+const healthyForMs = 2_000;
 /** A stack that keeps failing is polled fast for two minutes, and after that for a tenth of the time. */
 const budgetMs = 120_000;
 const refillRate = 0.1;
@@ -18,18 +17,8 @@ const minBudgetMs = 5_000;
 /** Writes resume shortly after an election, so poll fast even beyond the budget: for `forMs`, at most once per `everyMs`. */
 const election = { forMs: 1_500, everyMs: 7_500 };
 
-/** Adapts the poll interval: polls faster for a while after a failure, so that the recovery is timed accurately. */
-export type AdaptivePolling = {
-  /** Starts fast polling because an event may change the state of the stack. */
-  wake(at: number, elected?: boolean): void;
-  /** Processes the latest report. Starts fast polling if a verdict has changed. */
-  look(report: Report, at: number): void;
-  /** Returns the delay until the next poll, in ms. */
-  next(at: number, defaultIntervalMs: number): number;
-};
-
-/** All times are monotonic ms. */
-export function createAdaptivePolling(): AdaptivePolling {
+/** Polls faster for a while after a failure, so that the recovery is timed accurately. Times are monotonic ms. */
+export function createAdaptivePolling() {
   let until = Number.NEGATIVE_INFINITY;
   let budget = budgetMs;
   let countedAt: number | null = null;
@@ -55,8 +44,10 @@ export function createAdaptivePolling(): AdaptivePolling {
   }
 
   return {
+    /** Starts fast polling because an event may change the state of the stack. */
     wake,
-    look(report, at) {
+    /** Starts fast polling if a verdict has changed, and ends it once the stack is healthy. */
+    look(report: Report, at: number): void {
       updateBudget(at);
       const now = [report.verdict.level, ...systemNames.map((system) => report[system]?.verdict ?? '')].join(' ');
       const changed = verdicts !== null && verdicts !== now;
@@ -67,9 +58,9 @@ export function createAdaptivePolling(): AdaptivePolling {
         return;
       }
       healthySince ??= at;
-      if (at - healthySince >= calmMs) until = Math.min(until, at);
+      if (at - healthySince >= healthyForMs) until = Math.min(until, at);
     },
-    next: (at, defaultIntervalMs) =>
+    next: (at: number, defaultIntervalMs: number): number =>
       isPollingFast(at) ? Math.min(fastIntervalMs, defaultIntervalMs) : defaultIntervalMs,
   };
 }

@@ -11,18 +11,13 @@ export function sigkillToDieEvent(event: EngineEvent): EngineEvent | null {
  * Docker blocks inspect calls for a container that has just died until its network is torn down, 120 ms later (it holds
  * the container's lock: moby daemon/monitor.go), so until then the event is the only source.
  */
-export function applyContainerEvent(
-  details: ContainerDetails,
-  { action, attributes }: EngineEvent,
-): ContainerDetails | null {
+export function applyContainerEvent(details: ContainerDetails, event: EngineEvent): ContainerDetails | null {
+  const { action, attributes } = event;
   const { container } = details;
   if (action === 'pause') return { ...details, container: { ...container, state: 'paused' } };
   if (action === 'unpause') return { ...details, container: { ...container, state: 'running' } };
   if (action !== 'die') return null;
   const code = Number.parseInt(attributes.exitCode ?? '', 10);
-  return {
-    ...details,
-    pid: null,
-    container: { ...container, state: 'exited', startedAt: null, exitCode: Number.isNaN(code) ? null : code },
-  };
+  const exitCode = Number.isNaN(code) ? null : code;
+  return { ...details, pid: null, container: { ...container, state: 'exited', startedAt: null, exitCode } };
 }

@@ -1,30 +1,16 @@
-import type { EventInput, Fact, StackEvent } from '../base/events.ts';
+import type { EventInput, StackEvent } from '../base/events.ts';
 import { type Incident, updateIncidents } from '../stack/incidents.ts';
-import { dedupeLateEvents } from './late-events.ts';
+import { dedupeLateEvents, factsOf } from './late-events.ts';
 import { toHistoricalEvents } from './recall.ts';
 
 /** Returns when the latest state of a source was requested, in epoch ms. */
 export type RequestTimeLookup = (source: StackEvent['source']) => number;
 
-/** A bounded event log. The arrays are replaced on every change, so they can be compared by identity. */
-export type EventLog = {
-  readonly events: readonly StackEvent[];
-  readonly incidents: readonly Incident[];
-  /**
-   * @param now when the events were observed, in epoch ms
-   * @param asked for events derived from polling, when the responses were requested; omit it for pushed events
-   */
-  add(events: readonly EventInput[], now: number, requestedAt?: RequestTimeLookup): void;
-  /**
-   * Prepends historical events from before monitoring began, with negative IDs, skipping any already logged. It takes
-   * effect only once. `incidentsAmong` returns the recorded incidents that belong to those events.
-   */
-  recall(events: readonly EventInput[], now: number, incidentsAmong?: PastIncidentLookup): void;
-};
-
+/** Returns the recorded incidents that belong to the given past events. */
 export type PastIncidentLookup = (events: readonly StackEvent[]) => readonly Incident[];
 
-export function createEventLog(limit = 2_000): EventLog {
+/** A bounded event log. The arrays are replaced on every change, so they can be compared by identity. */
+export function createEventLog(limit = 2_000) {
   let events: readonly StackEvent[] = [];
   let incidents: readonly Incident[] = [];
   let nextId = 1;
@@ -33,10 +19,6 @@ export function createEventLog(limit = 2_000): EventLog {
   /** Deferred events per topic, from responses older than the last push. They are logged once newer responses agree. */
   const deferred = new Map<string, EventInput>();
 
-  function recordFact({ topic, value }: Fact, pushedAt: number): void {
-    known.set(topic, { value, pushedAt });
-  }
-
   /** Whether a polled event may predate the last pushed value. A clock that was set back makes no event stale. */
   function isStale({ fact, source }: EventInput, now: number, requestedAt: RequestTimeLookup): boolean {
     const pushedAt = fact == null ? Number.NEGATIVE_INFINITY : (known.get(fact.topic)?.pushedAt ?? 0);
@@ -44,11 +26,7 @@ export function createEventLog(limit = 2_000): EventLog {
   }
 
   /** Removes and returns the deferred events that are now confirmed. A new event on the same topic replaces a deferred one. */
-  function takeConfirmed(
-    incoming: readonly EventInput[],
-    now: number,
-    requestedAt: RequestTimeLookup,
-  ): readonly EventInput[] {
+  function takeConfirmed(incoming: readonly EventInput[], now: number, requestedAt: RequestTimeLookup) {
     for (const { fact } of incoming) if (fact != null) deferred.delete(fact.topic);
     const due = [...deferred.values()].filter((event) => !isStale(event, now, requestedAt));
     for (const { fact } of due) if (fact != null) deferred.delete(fact.topic);
@@ -57,7 +35,7 @@ export function createEventLog(limit = 2_000): EventLog {
 
   /** Whether the event has not been logged yet. Records its facts, or defers it if it may be stale. */
   function isNewEvent(event: EventInput, now: number, requestedAt: RequestTimeLookup | undefined): boolean {
-    const { fact, implies = [], again = false } = event;
+    const { fact, again = false } = event;
     const same = fact != null && known.get(fact.topic)?.value === fact.value;
     if (fact != null && requestedAt !== undefined && isStale(event, now, requestedAt)) {
       if (!same) deferred.set(fact.topic, event);
@@ -65,7 +43,7 @@ export function createEventLog(limit = 2_000): EventLog {
     }
     if (same && !again) return false;
     const pushedAt = requestedAt === undefined ? now : Number.NEGATIVE_INFINITY;
-    for (const one of fact == null ? implies : [fact, ...implies]) recordFact(one, pushedAt);
+    for (const { topic, value } of factsOf(event)) known.set(topic, { value, pushedAt });
     return true;
   }
 
@@ -76,13 +54,15 @@ export function createEventLog(limit = 2_000): EventLog {
     get incidents() {
       return incidents;
     },
-    recall(incoming, now, incidentsAmong = () => []) {
+    /** Prepends events from before monitoring began, skipping any already logged. Takes effect only once. */
+    recall(incoming: readonly EventInput[], now: number, incidentsAmong: PastIncidentLookup = () => []): void {
       if ((events[0]?.id ?? 1) < 0) return;
       const before = toHistoricalEvents(incoming, events, { now, room: limit - events.length });
       events = [...before, ...events];
       incidents = [...incidentsAmong(before), ...incidents];
     },
-    add(incoming, now, requestedAt) {
+    /** Logs events that were observed at `now` (epoch ms). Pass `requestedAt` for polled events, not for pushed ones. */
+    add(incoming: readonly EventInput[], now: number, requestedAt?: RequestTimeLookup): void {
       const due = requestedAt === undefined ? [] : takeConfirmed(incoming, now, requestedAt);
       const added: StackEvent[] = [];
       for (const { past, event } of dedupeLateEvents([...due, ...incoming], events)) {

@@ -20,21 +20,21 @@ export type HeartbeatOptions = {
 /** Keeps the heartbeat writer pointed at the current members. */
 export function createHeartbeat(
   options: HeartbeatOptions | null,
-  tell: (result: EventInput) => void,
-  cutOff: TunnelProblemCheck,
+  emit: (result: EventInput) => void,
+  tunnelProblemOf: TunnelProblemCheck,
 ) {
   type Heartbeat = Awaited<ReturnType<typeof openHeartbeat>>;
   let opening: Promise<Heartbeat> | null = null;
   let opened: Heartbeat | null = null;
   let access: Discovered['access'] = [];
-  let written: Discovered['access'] = [];
+  let currentTargets: Discovered['access'] = [];
   let closed = false;
-  let proofs: Snapshot['heartbeat'] = {};
+  let testWrites: Snapshot['heartbeat'] = {};
 
   async function open(load: NonNullable<HeartbeatOptions['open']>): Promise<Heartbeat> {
-    const heartbeat = await (await load())((result) => !closed && tell(result));
+    const heartbeat = await (await load())((result) => !closed && emit(result));
     opened = heartbeat;
-    heartbeat.follow(written);
+    heartbeat.follow(currentTargets);
     return heartbeat;
   }
 
@@ -47,33 +47,37 @@ export function createHeartbeat(
     beatIn(report: Report): void {
       if (options === null || closed) return;
       const isIn = ({ system, name }: Member) => report[system]?.members.some((row) => row.name === name) === true;
-      const targets = access.filter((target) => isIn(target.member) && cutOff(target) === null);
-      if (targets.length === written.length && targets.every((target, index) => target === written[index])) return;
+      const targets = access.filter((target) => isIn(target.member) && tunnelProblemOf(target) === null);
+      if (
+        targets.length === currentTargets.length &&
+        targets.every((target, index) => target === currentTargets[index])
+      )
+        return;
       // Failures of our own connection reveal nothing about the stack, so restart with the reachable members.
-      if (written.some(cutOff)) opened?.follow([]);
-      written = targets;
+      if (currentTargets.some(tunnelProblemOf)) opened?.follow([]);
+      currentTargets = targets;
       if (targets.length > 0 && options.open !== null) opening ??= open(options.open);
       opened?.follow(targets);
     },
     read: (): Pick<Snapshot, 'heartbeat'> => {
-      const read = opened?.read() ?? proofs ?? {};
+      const read = opened?.read() ?? testWrites ?? {};
       return Object.keys(read).length === 0 ? {} : { heartbeat: read };
     },
     /** Sends one test write to each leader. */
     async prove(report: Report | null): Promise<void> {
-      const leads = ({ system, name }: Member): boolean => {
+      const isLeader = ({ system, name }: Member): boolean => {
         const { leader, writes }: System = systems[system];
         const part = report?.[system] ?? null;
         return part !== null && writes?.prove !== undefined && leader?.(part) === name;
       };
-      const targets = access.filter(({ member }) => leads(member));
+      const targets = access.filter(({ member }) => isLeader(member));
       if (options === null || targets.length === 0) return;
-      const prove = await options.openProof();
+      const sendWrite = await options.openProof();
       const result = await Promise.all(
-        targets.map(async (target) => [target.member.system, await prove(target)] as const),
+        targets.map(async (target) => [target.member.system, await sendWrite(target)] as const),
       );
       // A write that could not be sent does not cancel an earlier one that failed.
-      proofs = { ...proofs, ...Object.fromEntries(result.filter(([, beat]) => beat !== null)) };
+      testWrites = { ...testWrites, ...Object.fromEntries(result.filter(([, beat]) => beat !== null)) };
     },
     async close(): Promise<void> {
       closed = true;

@@ -10,13 +10,24 @@ export type HistoryTier = 0 | 1 | 2;
 /** One metric of one member: a ring buffer per tier that grows as it fills, and the samples of the current second. */
 export type MetricSeries = { readonly rings: Float32Array[]; polled: number; sum: number; count: number };
 
-export const createMetricSeries = (): MetricSeries => ({
-  rings: tiers.map(() => emptyRing),
-  polled: Number.NaN,
-  sum: 0,
-  count: 0,
-});
 const emptyRing = new Float32Array(0);
+
+export function createMetricSeries(): MetricSeries {
+  return { rings: tiers.map(() => emptyRing), polled: Number.NaN, sum: 0, count: 0 };
+}
+
+/** Returns the mean of the values in the slots [from, to), skipping NaN (no data). NaN if there are none. */
+export function meanOfSlots(from: number, to: number, valueAt: (slot: number) => number): number {
+  let sum = 0;
+  let count = 0;
+  for (let slot = from; slot < to; slot += 1) {
+    const value = valueAt(slot);
+    if (Number.isNaN(value)) continue;
+    sum += value;
+    count += 1;
+  }
+  return sum / count;
+}
 
 export const seriesByteSize = (series: MetricSeries): number =>
   series.rings.reduce((sum, ring) => sum + ring.byteLength, 0);
@@ -65,16 +76,9 @@ export function createTimeGrid() {
     const size = tiers[tier].seconds / tiers[finer].seconds;
     // This slot was already aggregated before the clock was set back.
     if ((slot + 1) * size <= (oldest[finer] ?? 0)) return;
-    let sum = 0;
-    let count = 0;
-    for (let at = slot * size; at < (slot + 1) * size; at += 1) {
-      if (at < (oldest[finer] ?? 0)) continue;
-      const value = read(series, finer, at);
-      if (Number.isNaN(value)) continue;
-      sum += value;
-      count += 1;
-    }
-    write(series, tier, slot, count === 0 ? Number.NaN : sum / count);
+    const from = Math.max(slot * size, oldest[finer] ?? 0);
+    const mean = meanOfSlots(from, (slot + 1) * size, (at) => read(series, finer, at));
+    write(series, tier, slot, mean);
   }
 
   function step(series: MetricSeries, second: number, value: number): void {

@@ -7,7 +7,6 @@ const keptBuckets = 120;
 
 const stepOf = { '10m': 1, '2h': 10, '24h': 60 } as const satisfies Record<GraphSpan, number>;
 const pointsOf: Readonly<Record<GraphSpan, number>> = { '10m': 600, '2h': 720, '24h': 1_440 };
-/** The possible lengths of a time slot, in seconds. */
 export type SlotSeconds = (typeof stepOf)[GraphSpan] | typeof bucketSeconds;
 
 type Points = readonly (number | null)[];
@@ -15,7 +14,6 @@ const empty: Points = [];
 /** More graphs than fit on a screen. The cache is cleared at this size and refilled on demand. */
 const maxCachedGraphs = 64;
 
-/** The source of the metric series. */
 export type MetricSeriesSource<Line extends object> = {
   /** Returns the current second, or null if no data has been recorded yet. */
   open(): number | null;
@@ -29,9 +27,7 @@ export type MetricSeriesSource<Line extends object> = {
  * Builds the sparklines and graphs as of any time in epoch ms (null: now). They end at the last complete five seconds,
  * so that the screen changes every five seconds rather than on every poll, which saves bandwidth on a slow connection.
  */
-export function createHistoryView<Line extends object>(
-  source: MetricSeriesSource<Line>,
-): (at: number | null) => MetricHistory {
+export function createHistoryView<Line extends object>(source: MetricSeriesSource<Line>) {
   const sparks = new WeakMap<Line, { readonly end: number; readonly points: Points }>();
   const graphCache = new Map<string, { readonly line: Line; readonly graph: MetricGraph }>();
 

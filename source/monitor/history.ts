@@ -1,8 +1,7 @@
 import type { Report } from '../stack/report.ts';
-import { createMetricSeries, createTimeGrid, type MetricSeries, seriesByteSize } from './history-rings.ts';
+import { createMetricSeries, createTimeGrid, type MetricSeries, meanOfSlots, seriesByteSize } from './history-rings.ts';
 import { createHistoryView } from './history-view.ts';
 import { forEachMetricRow, type MetricKind, metricKinds, trackedMetrics } from './tracked-metrics.ts';
-import type { MetricHistory } from './types.ts';
 
 const tierOf = { 1: 0, 10: 1, 60: 2 } as const;
 
@@ -17,18 +16,11 @@ const metricLocations: ReadonlyMap<string, { readonly kind: MetricKind; readonly
   metricKinds.flatMap((kind) => trackedMetrics[kind].map(({ key }, index) => [key, { kind, index }] as const)),
 );
 
-/**
- * Creates a bounded history of metric averages, in three tiers of resolution.
- * @param intervalMs the poll interval; a value covers the time since the previous poll
- */
-export function createHistory(intervalMs = 1_000): MetricHistory & {
-  record(report: Report, at: number): void;
-  /** Returns the memory used by the series. */
-  bytes(): number;
-} {
+/** Creates a bounded history of metric averages. A value covers the time since the previous poll, `intervalMs` ago. */
+export function createHistory(intervalMs = 1_000) {
   const grid = createTimeGrid();
   const owners = new Map<string, Owner>();
-  let tidiedAt = 0;
+  let prunedInMinute = 0;
   const fill = Math.ceil((1.5 * intervalMs) / 1_000);
 
   function lineOf(key: string): MetricSeries | undefined {
@@ -42,17 +34,8 @@ export function createHistory(intervalMs = 1_000): MetricHistory & {
   }
 
   /** Computes the mean of a five-second bucket, a resolution that no tier stores. */
-  function bucketAt(line: MetricSeries, bucket: number): number {
-    let sum = 0;
-    let count = 0;
-    for (let at = bucket * 5; at < (bucket + 1) * 5; at += 1) {
-      const value = grid.valueAt(line, 0, at);
-      if (Number.isNaN(value)) continue;
-      sum += value;
-      count += 1;
-    }
-    return sum / count;
-  }
+  const bucketAt = (series: MetricSeries, bucket: number): number =>
+    meanOfSlots(bucket * 5, (bucket + 1) * 5, (second) => grid.valueAt(series, 0, second));
 
   /** Drops the series of removed members, least recently seen first. */
   function pruneRemovedOwners(second: number): void {
@@ -64,12 +47,12 @@ export function createHistory(intervalMs = 1_000): MetricHistory & {
   const historyAsOf = createHistoryView<MetricSeries>({
     open: () => grid.open,
     lineOf,
-    valueAt: (line, step, slot) => (step === 5 ? bucketAt(line, slot) : grid.valueAt(line, tierOf[step], slot)),
+    valueAt: (series, step, slot) => (step === 5 ? bucketAt(series, slot) : grid.valueAt(series, tierOf[step], slot)),
   });
 
   return {
     ...historyAsOf(null),
-    record(report, at) {
+    record(report: Report, at: number): void {
       const second = Math.floor(at / 1_000);
       if (!Number.isSafeInteger(second)) return;
       let present = 0;
@@ -79,18 +62,14 @@ export function createHistory(intervalMs = 1_000): MetricHistory & {
         owners.set(key, owner);
         owner.seen = second;
         present += 1;
-        for (const [index, line] of owner.lines.entries()) line.polled = read(index) ?? Number.NaN;
+        for (const [index, series] of owner.lines.entries()) series.polled = read(index) ?? Number.NaN;
       });
       grid.enter(allSeries(), second, fill);
       const minute = Math.floor(second / 60);
-      if (owners.size > present + maxRemovedOwners || (minute !== tidiedAt && owners.size > present))
+      if (owners.size > present + maxRemovedOwners || (minute !== prunedInMinute && owners.size > present))
         pruneRemovedOwners(second);
-      tidiedAt = minute;
+      prunedInMinute = minute;
     },
-    bytes() {
-      let sum = 0;
-      for (const line of allSeries()) sum += seriesByteSize(line);
-      return sum;
-    },
+    bytes: (): number => [...allSeries()].reduce((sum, series) => sum + seriesByteSize(series), 0),
   };
 }

@@ -1,18 +1,16 @@
 import type { EventInput, Fact, StackEvent } from '../base/events.ts';
 
 /** `past` is true if a later event on the same topic is already logged, so this one does not change the known state. */
-export type UnloggedEvent = { readonly past: boolean; readonly event: EventInput };
+type UnloggedEvent = { readonly past: boolean; readonly event: EventInput };
 
-const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] => (fact == null ? implies : [fact, ...implies]);
+export const factsOf = ({ fact, implies = [] }: EventInput): readonly Fact[] =>
+  fact == null ? implies : [fact, ...implies];
 
 /**
  * Deduplicates events that arrived late, e.g. after a subscription was down. Polling has already logged some of them,
  * in the same order. A missed event that precedes a logged one is given the time of that logged event.
  */
-export function dedupeLateEvents(
-  incoming: readonly EventInput[],
-  log: readonly StackEvent[],
-): readonly UnloggedEvent[] {
+export function dedupeLateEvents(incoming: readonly EventInput[], log: readonly StackEvent[]): UnloggedEvent[] {
   const late = incoming.filter(({ lateSince }) => lateSince !== undefined);
   const loggedByTopic = new Map<string, StackEvent[]>();
   const matches = new Map(late.map((event) => [event, matchOf(event)]));

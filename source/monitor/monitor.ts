@@ -43,7 +43,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const history = createHistory(intervalMs);
   const log = createEventLog();
   const past = createSnapshotHistory();
-  const rhythm = createPollScheduler(intervalMs, (quick) => void pollRound(quick));
+  const scheduler = createPollScheduler(intervalMs, (quick) => void pollRound(quick));
   const pushes = createPushes(
     openPushes,
     (pushed) => {
@@ -54,9 +54,9 @@ export function createMonitor(options: MonitorOptions): Monitor {
     },
     now,
   );
-  const cutOff = createTunnelProblemCheck(() => ({ view: watch?.view, containers }));
-  const heartbeat = createHeartbeat(options.heartbeat ?? null, tell, cutOff);
-  const members = createMemberPollers(openProbe, deadlineMs, now, cutOff);
+  const tunnelProblemOf = createTunnelProblemCheck(() => ({ view: watch?.view, containers }));
+  const heartbeat = createHeartbeat(options.heartbeat ?? null, tell, tunnelProblemOf);
+  const members = createMemberPollers(openProbe, deadlineMs, now, tunnelProblemOf);
   const usage = createUsageLog(now);
   const times = createEngineTimes();
   const { dated, asked } = createAttribution({
@@ -68,53 +68,48 @@ export function createMonitor(options: MonitorOptions): Monitor {
   const stranded = createStrandedClientTracker(() => ({ ...watch, discovered, snapshot: store.get()?.snapshot }), tell);
   let discovered: Discovered | null = null;
   let unhealed: readonly UnhealedFault[] = [];
-  let wanted: ReadonlySet<string> | null = null;
+  let sampledContainers: ReadonlySet<string> | null = null;
   let previous: DiffBaseline | null = null;
   /** The fingerprint of the last published report, which excludes its metrics. */
-  let shape = '';
+  let fingerprint = '';
   /** Late responses arrive in bursts when the machine is busy, so publish them together. */
-  const late = createDeferredCall(() => publish([]));
-  const again = createDeferredCall(() => resurvey([]));
+  const publishLate = createDeferredCall(() => publish([]));
+  const retryDiscovery = createDeferredCall(() => rediscover([]));
   let cancelAging = () => {};
   let started = false;
   /** True once every member has been polled. From then on, each state change is logged as an event. */
   let settled = false;
-  let surveyed = Promise.resolve();
-  let surveyedShape: string | undefined;
-  let surveyProblem: unknown = null;
+  let discovering = Promise.resolve();
+  let lastDiscoveryKey: string | undefined;
+  let discoveryError: unknown = null;
   let watch: ReturnType<typeof watchEngine> | null = null;
   let containers: ReadonlyMap<string, Container> = new Map();
 
   /** Runs discovery. Runs are serialized so an older one never overwrites a newer one; container states apply at once. */
-  function resurvey(events: readonly EngineEvent[]): void {
+  function rediscover(events: readonly EngineEvent[]): void {
     const { details = [], view } = watch ?? {};
-    const seen =
+    const updated =
       view?.state === 'connected' && discovered !== null ? withContainerStates(discovered, details) : discovered;
-    if (seen !== null && seen !== discovered) {
-      setDiscovered(seen);
+    if (updated !== null && updated !== discovered) {
+      setDiscovered(updated);
       if (events.some(({ name }) => containers.has(name))) wake();
       publish(events);
     }
-    surveyed = surveyed.then(async () => {
+    discovering = discovering.then(async () => {
       const engine = watch?.engine;
       if (engine && watch?.view.state === 'connected') {
         try {
           applyDiscovery(await survey(engine, watch.details, discovered?.topology.stack || null));
-          surveyProblem = null;
+          discoveryError = null;
         } catch (error) {
-          surveyProblem = error;
+          discoveryError = error;
         }
       }
       const { state, problem, hosts } = watch?.view ?? {};
-      const shape = JSON.stringify([
-        discovered?.topology,
-        state,
-        problem,
-        hosts,
-        surveyProblem && toProblem(surveyProblem),
-      ]);
-      if (shape === surveyedShape) return; // only unrelated containers changed
-      surveyedShape = shape;
+      const error = discoveryError && toProblem(discoveryError);
+      const key = JSON.stringify([discovered?.topology, state, problem, hosts, error]);
+      if (key === lastDiscoveryKey) return; // only unrelated containers changed
+      lastDiscoveryKey = key;
       if (events.some(({ name }) => containers.has(name))) wake();
       publish(events);
       if (events.some(({ action }) => action === 'start' || action === 'unpause')) void pollRound();
@@ -135,7 +130,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
     const own = restrictAccessToCluster(found, options.cluster);
     pushes.follow(own.access);
     heartbeat.follow(own);
-    if (found.againMs !== undefined && watch !== null) again.within(found.againMs);
+    if (found.againMs !== undefined && watch !== null) retryDiscovery.within(found.againMs);
   }
 
   function snapshot(at: number): Snapshot {
@@ -145,7 +140,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       schema: 1,
       at,
       intervalMs,
-      engine: surveyProblem === null ? view : { ...view, problem: toProblem(surveyProblem) },
+      engine: discoveryError === null ? view : { ...view, problem: toProblem(discoveryError) },
       stack: topology?.stack ?? '',
       profile: topology?.profile ?? null,
       containers: (topology?.containers ?? [])
@@ -165,28 +160,25 @@ export function createMonitor(options: MonitorOptions): Monitor {
   function publish(events: readonly EngineEvent[], quick = false): void {
     if (watch === null) return; // already stopped
     const at = now();
-    const taken = focusOnCluster(options.cluster, snapshot(at));
-    const report = assess(taken);
+    const current = focusOnCluster(options.cluster, snapshot(at));
+    const report = assess(current);
     const known = log.events;
     if (settled) {
-      const { events: happened, known: now } = eventsBetween(previous, report, at);
-      log.add(
-        happened.map((event) => dated(event, events)),
-        at,
-        requestTimesOf(taken),
-      );
-      previous = now;
+      const changes = eventsBetween(previous, report, at);
+      const attributed = changes.events.map((event) => dated(event, events));
+      log.add(attributed, at, requestTimesOf(current));
+      previous = changes.known;
       heartbeat.beatIn(report);
-      rhythm.look(report);
-      stranded.follow(report, taken);
+      scheduler.look(report);
+      stranded.follow(report, current);
     }
     scheduleAging(at);
-    const before = shape;
-    shape = rhythm.isFast() ? reportFingerprint(report) : '';
-    if (quick && shape === before && log.events === known) return;
+    const before = fingerprint;
+    fingerprint = scheduler.isFast() ? reportFingerprint(report) : '';
+    if (quick && fingerprint === before && log.events === known) return;
     if (options.keepsFigures !== false) history.record(report, at);
-    if (options.keepsPast === true) past.keep(taken, report);
-    store.publish({ snapshot: taken, report, events: log.events, incidents: log.incidents, history });
+    if (options.keepsPast === true) past.keep(current, report);
+    store.publish({ snapshot: current, report, events: log.events, incidents: log.incidents, history });
   }
 
   /** Schedules an update for the moment a silent member times out, instead of waiting for the next poll. */
@@ -199,25 +191,24 @@ export function createMonitor(options: MonitorOptions): Monitor {
   /** Polls every member once, and publishes when all have responded or the round times out. */
   async function pollRound(quick = false): Promise<void> {
     const engine = quick ? null : watch?.engine;
-    let over = false;
+    let isRoundOver = false;
     if (!quick && members.isTunnelSilent()) watch?.doubt();
-    const asked = members.poll(
+    const polled = members.poll(
       (name) => isContainerUp(containers.get(name)),
-      () => over && late.within(lateMs),
+      () => isRoundOver && publishLate.within(lateMs),
     );
+    // Sampling errors are ignored, because the engine watch reports a lost connection.
     const sampled =
       engine && watch?.view.state === 'connected'
-        ? usage.sample(engine, stackContainers(), (name) => wanted?.has(name) ?? true).catch(() => {}) // the watch reports engine loss
+        ? usage.sample(engine, stackContainers(), (name) => sampledContainers?.has(name) ?? true).catch(() => {})
         : null;
     const stack = discovered?.topology.stack;
     if (engine && stack) unhealed = (await options.readUnhealed?.(stack, engine.address)) ?? [];
-    await Promise.race([
-      Promise.all([asked, sampled]),
-      sleep(roundMs * latencyMultiplier(), undefined, { ref: false }),
-    ]);
+    const timeout = sleep(roundMs * latencyMultiplier(), undefined, { ref: false });
+    await Promise.race([Promise.all([polled, sampled]), timeout]);
     publish([], quick);
-    over = true;
-    await asked;
+    isRoundOver = true;
+    await polled;
     if (settled || watch?.view.state !== 'connected' || members.isAnyUnheard()) return;
     settled = true;
     publish([]);
@@ -230,8 +221,8 @@ export function createMonitor(options: MonitorOptions): Monitor {
     if (container === undefined || !settled) return;
     // Ignore the network disconnect that accompanies a container's exit.
     if (event.action.startsWith('network-') && times.hasEnded(event)) return;
-    const moment = engineEventToDifference(container, event);
-    if (moment !== null) log.add([dated({ ...moment, at: event.at }, [event])], now());
+    const change = engineEventToDifference(container, event);
+    if (change !== null) log.add([dated({ ...change, at: event.at }, [event])], now());
   }
 
   function stackContainers(): readonly ContainerDetails[] {
@@ -240,7 +231,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
 
   /** Switches to fast polling, so that the next changes are timed accurately. */
   function wake(elected = false): void {
-    rhythm.wake(elected);
+    scheduler.wake(elected);
     pushes.attend();
   }
 
@@ -251,7 +242,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
   }
 
   function open(): NonNullable<typeof watch> {
-    watch ??= watchEngine({ connect, now, changed: resurvey, heard });
+    watch ??= watchEngine({ connect, now, changed: rediscover, heard });
     return watch;
   }
 
@@ -262,15 +253,15 @@ export function createMonitor(options: MonitorOptions): Monitor {
       if (started) return;
       started = true;
       void open()
-        .first.then(() => surveyed)
-        .then(() => watch !== null && rhythm.start());
+        .first.then(() => discovering)
+        .then(() => watch !== null && scheduler.start());
     },
     async refresh() {
       await open().first;
       await open().resync();
-      await surveyed;
+      await discovering;
       await pollRound();
-      late.now();
+      publishLate.now();
     },
     async prove() {
       await heartbeat.prove(store.get()?.report ?? null);
@@ -278,7 +269,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       publish([]);
     },
     sampleOnly(names) {
-      wanted = names;
+      sampledContainers = names;
     },
     tell,
     recall(events, incidentsAmong) {
@@ -286,7 +277,7 @@ export function createMonitor(options: MonitorOptions): Monitor {
       if (watch !== null) publish([]);
     },
     async stop() {
-      for (const part of [rhythm, again, stranded, late]) part.stop();
+      for (const part of [scheduler, retryDiscovery, stranded, publishLate]) part.stop();
       cancelAging();
       watch?.stop();
       watch = null;

@@ -15,37 +15,37 @@ export type SystemSubscriptions = {
 export function openPushes(onPush: (push: PushNotification) => void): SystemSubscriptions {
   let closed = false;
   let access: readonly Access[] = [];
-  const keepers = new Map<string, Promise<EventSubscription>>();
+  const subscriptions = new Map<string, Promise<EventSubscription>>();
   const opened = new Set<EventSubscription>();
   const attend = (): void => {
-    for (const keeper of opened) keeper.attend?.();
+    for (const subscription of opened) subscription.attend?.();
   };
   const emit = (push: PushNotification): void => {
     if (!closed) onPush(push);
   };
 
   async function load(keep: NonNullable<System['keep']>): Promise<EventSubscription> {
-    const keeper = await keep(emit, attend);
-    opened.add(keeper);
-    if (closed) keeper.close();
-    else keeper.follow(access);
-    return keeper;
+    const subscription = await keep(emit, attend);
+    opened.add(subscription);
+    if (closed) subscription.close();
+    else subscription.follow(access);
+    return subscription;
   }
 
   return {
     follow(found) {
       access = found;
       for (const [name, { keep }] of Object.entries<System>(systems)) {
-        const known = keepers.get(name);
-        if (known !== undefined) void known.then((keeper) => keeper.follow(access));
+        const known = subscriptions.get(name);
+        if (known !== undefined) void known.then((subscription) => subscription.follow(access));
         else if (keep !== undefined && found.some(({ member }) => member.system === name))
-          keepers.set(name, load(keep));
+          subscriptions.set(name, load(keep));
       }
     },
     attend,
     close() {
       closed = true;
-      for (const keeper of keepers.values()) void keeper.then(({ close }) => close());
+      for (const subscription of subscriptions.values()) void subscription.then(({ close }) => close());
     },
   };
 }

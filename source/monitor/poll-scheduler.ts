@@ -5,9 +5,8 @@ import { createAdaptivePolling } from './adaptive-polling.ts';
 const slackMs = 50;
 
 /**
- * Schedules polls at the normal interval, plus extra ones while fast polling is active. `quick` marks an extra poll,
- * which looks for state changes rather than metrics. Uses the monotonic clock, so setting the clock back cannot stall
- * it.
+ * Schedules polls at the normal interval, plus extra (`quick`) ones that look only for state changes while fast polling
+ * is active. It uses the monotonic clock, so setting the system clock back cannot stall it.
  */
 export function createPollScheduler(intervalMs: number, poll: (quick: boolean) => void) {
   const adaptivePolling = createAdaptivePolling();
@@ -30,7 +29,6 @@ export function createPollScheduler(intervalMs: number, poll: (quick: boolean) =
     timer = setTimeout(tick, Math.max(0, dueAt - performance.now()));
   }
 
-  /** Reschedules the next poll if it should now happen sooner. */
   function rescheduleIfSooner(): void {
     const soon = performance.now() + waitMs();
     if (timer === null || soon >= dueAt) return;
@@ -44,12 +42,10 @@ export function createPollScheduler(intervalMs: number, poll: (quick: boolean) =
       dueAt = performance.now();
       tick();
     },
-    /** Starts fast polling. */
     wake(elected = false): void {
       adaptivePolling.wake(performance.now(), elected);
       rescheduleIfSooner();
     },
-    /** Processes the latest report. Starts fast polling if a verdict has changed. */
     look(report: Report): void {
       adaptivePolling.look(report, performance.now());
       rescheduleIfSooner();

@@ -8,15 +8,15 @@ export type ProbeKind = keyof ProbeResults;
 
 /** The probe loaders of all systems, by query kind. */
 const loaders = Object.assign({}, ...Object.values(systems).map(({ probes }) => probes)) as {
-  readonly [Asked in ProbeKind]: () => Promise<OpenProbe<ProbeResults[Asked]>>;
+  readonly [Kind in ProbeKind]: () => Promise<OpenProbe<ProbeResults[Kind]>>;
 };
 
 /** Opens a probe for one member. It does not connect until the first `ask`. The timeout applies to each call. */
-export async function openProbe<Asked extends ProbeKind>(
-  probeKind: Asked,
+export async function openProbe<Kind extends ProbeKind>(
+  probeKind: Kind,
   access: Access,
   timeoutMs = 1000,
-): Promise<Probe<ProbeResults[Asked]>> {
+): Promise<Probe<ProbeResults[Kind]>> {
   const open = await loaders[probeKind]();
   return open(access, timeoutMs);
 }

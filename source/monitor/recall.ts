@@ -21,11 +21,8 @@ export function toHistoricalEvents(
 function isDuplicate(historical: EventInput, observed: StackEvent): boolean {
   if (historical.source !== observed.source) return false;
   const apartMs = Math.abs(historical.at - observed.at);
-  if (
-    historical.fact != null &&
-    historical.fact.topic === observed.fact?.topic &&
-    historical.fact.value === observed.fact.value
-  )
+  const { fact } = historical;
+  if (fact != null && fact.topic === observed.fact?.topic && fact.value === observed.fact.value)
     return apartMs <= factWithinMs;
   return historical.subject === observed.subject && historical.code === observed.code && apartMs <= codeWithinMs;
 }

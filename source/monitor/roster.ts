@@ -76,9 +76,7 @@ const withoutAddresses = (member: Member): Member => ({
 const nameOf = ({ system, name }: Member): string => `${system}:${name}`;
 
 /** Identifies a container by its service, because a recreated one has a new ID and, under Compose, sometimes a new name. */
-function identity(container: Container): string {
-  return serviceAt(container) ?? container.name;
-}
+const identity = (container: Container): string => serviceAt(container) ?? container.name;
 
 function asMissing(container: Container): Container {
   return { ...container, id: '', state: 'missing', health: 'none', startedAt: null, exitCode: null };

@@ -20,7 +20,7 @@ import type {
   LeaderChange,
 } from './clients/stranded-client-finder.ts';
 import { createDeferredCall } from './deferred-call.ts';
-import type { watchEngine } from './engine-watch.ts';
+import type { EngineWatch } from './engine-watch.ts';
 
 /** Time allowed for a client to find the new leader: a connect_timeout of 2 s on the old one, plus a margin. */
 const graceMs = 2_100;
@@ -36,13 +36,12 @@ const maxSearchMs = 300_000;
 /** A pool may drop its connection after each error, so a stranded client is often seen without one. */
 const maxAbsenceMs = 30_000;
 
-type EngineWatch = ReturnType<typeof watchEngine>;
 /** Returns the current state and the engine connection, as far as they are available. */
 type GetMonitorState = () => Partial<Pick<EngineWatch, 'engine' | 'details' | 'view'>> & {
   readonly snapshot: Snapshot | undefined;
   readonly discovered: Discovered | null;
 };
-type Move = LeaderChange & { readonly at: number };
+type TimedLeaderChange = LeaderChange & { readonly at: number };
 type StrandedClientFinder = ReturnType<typeof createStrandedClientFinder>;
 
 const isAbout = ({ system, from }: LeaderChange, one: StrandedClient): boolean =>
@@ -59,8 +58,8 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   /** Each cluster's leader, with the endpoints from the last time that the cluster accepted writes. */
   const leaders = new Map<string, { readonly name: string; readonly ways: readonly Access[] }>();
   /** The leaders that accept writes right now. While there is none, a client is right to try the other members. */
-  const leading = new Set<string>();
-  let moved: readonly Move[] = [];
+  const writableLeaders = new Set<string>();
+  let changes: readonly TimedLeaderChange[] = [];
   let strandedNow: readonly StrandedClient[] = [];
   let seenSince: ReadonlyMap<string, number> = new Map();
   /** When each stranded client was last seen at its former leader. */
@@ -71,7 +70,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
   let writesCheckedAt = -Infinity;
   let loadedFinder: StrandedClientFinder | null = null;
   let sampling = Promise.resolve();
-  const again = createDeferredCall(() => enqueue(sample));
+  const nextSample = createDeferredCall(() => enqueue(sample));
 
   function emitInfo(code: EventCode, text: string, one?: StrandedClient): void {
     const about = one === undefined ? { subject: null } : { system: one.system as Name, subject: one.client };
@@ -112,23 +111,23 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
           await work(loadedFinder, { engine, snapshot, details, access: discovered?.access ?? [] });
         }
         const isCheap = engine?.local === true && (snapshot?.containers.length ?? 0) <= fewContainers;
-        const isQuick = isCheap && moved.some(({ at }) => performance.now() - at < quickForMs);
-        if (moved.length > 0) again.within((isCheap ? rapidMs : null) ?? (isQuick ? quickMs : sampleIntervalMs));
+        const isQuick = isCheap && changes.some(({ at }) => performance.now() - at < quickForMs);
+        if (changes.length > 0) nextSample.within((isCheap ? rapidMs : null) ?? (isQuick ? quickMs : sampleIntervalMs));
       })
       .catch(failed);
   }
 
   async function sample(finder: StrandedClientFinder, context: ClientLookupContext): Promise<void> {
     const { burstMs, burstPauseMs, createSightings, isConnectedToLeader } = await import('./clients/sightings.ts');
-    const { stranded: all, following } = await finder.locate(moved, context);
-    const found = all.filter((one) => findStranded(one) || leading.has(`${one.system} ${one.leader}`));
+    const { stranded: all, following } = await finder.locate(changes, context);
+    const found = all.filter((one) => findStranded(one) || writableLeaders.has(`${one.system} ${one.leader}`));
     const now = performance.now();
     seenSince = new Map(found.map(strandedKey).map((key) => [key, seenSince.get(key) ?? now]));
     sightings ??= createSightings();
-    const redialling = sightings.add({ stranded: found, following }, now);
+    const intermittent = sightings.add({ stranded: found, following }, now);
     const isConfirmed = (one: StrandedClient): boolean =>
-      (now - (seenSince.get(strandedKey(one)) ?? now) >= minConnectedMs || redialling.includes(one)) &&
-      moved.some((move) => isAbout(move, one) && now - move.at >= graceMs);
+      (now - (seenSince.get(strandedKey(one)) ?? now) >= minConnectedMs || intermittent.includes(one)) &&
+      changes.some((change) => isAbout(change, one) && now - change.at >= graceMs);
     const present = found
       .filter((one) => findStranded(one) || isConfirmed(one))
       .map((one) => ({ ...findStranded(one), ...one }));
@@ -136,7 +135,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     const absentMs = (one: StrandedClient): number => now - (lastSeen.get(strandedKey(one)) ?? now);
     // A disconnected client stays stranded until it is seen at the leader, exits, or is absent for `maxAbsenceMs`.
     const absent = strandedNow.flatMap((one) => {
-      const leader = moved.find((move) => isAbout(move, one))?.to;
+      const leader = changes.find((change) => isAbout(change, one))?.to;
       if (leader === undefined || findStranded(one, present)) return [];
       const isOver =
         isConnectedToLeader({ ...one, leader }, following) || absentMs(one) >= maxAbsenceMs || hasExited(one.client);
@@ -148,7 +147,9 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     if (isUndecided) rapidMs = burstPauseMs();
     // Sort the clients, so that the reason that lists them does not change with every sample.
     setStranded([...present, ...absent].sort((a, b) => strandedKey(a).localeCompare(strandedKey(b))));
-    moved = moved.filter((move) => now - move.at < maxSearchMs || strandedNow.some((one) => isAbout(move, one)));
+    changes = changes.filter(
+      (change) => now - change.at < maxSearchMs || strandedNow.some((one) => isAbout(change, one)),
+    );
     if (strandedNow.length === 0 || now - writesCheckedAt < sampleIntervalMs) return;
     // Check for writes concurrently with the next samples, because a member or its log may take seconds to respond.
     writesCheckedAt = Infinity;
@@ -160,7 +161,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
 
   /** Handles a leader change from before monitoring began. Any member may be the former leader, so evidence is required. */
   async function checkEarlierChange(
-    candidates: readonly Move[],
+    candidates: readonly TimedLeaderChange[],
     finder: StrandedClientFinder,
     context: ClientLookupContext,
   ): Promise<void> {
@@ -170,7 +171,7 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     await sleep(minConnectedMs);
     const still = await finder.stranded(candidates, context);
     const found = first.filter((one, index) => causes[index] && findStranded(one, still));
-    moved = [...moved, ...candidates.filter((move) => found.some((one) => isAbout(move, one)))];
+    changes = [...changes, ...candidates.filter((change) => found.some((one) => isAbout(change, one)))];
     setStranded([...strandedNow, ...found]);
   }
 
@@ -178,14 +179,14 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
     /** Tracks which member of each cluster accepts writes, and starts sampling when that changes. */
     follow(report: Report, snapshot: Snapshot): void {
       const ways = getState().discovered?.access ?? [];
-      leading.clear();
+      writableLeaders.clear();
       for (const system of systemNames) {
         const { leader, hasMoved }: System = systems[system];
         if (hasMoved === undefined) continue;
         for (const { name, report: part } of clustersIn(report, system)) {
           const to = leader?.(part) ?? null;
           if (to === null || ('writable' in part && part.writable === false)) continue;
-          if (part.verdict !== 'down') leading.add(`${system} ${to}`);
+          if (part.verdict !== 'down') writableLeaders.add(`${system} ${to}`);
           const before = leaders.get(`${system} ${name}`);
           leaders.set(`${system} ${name}`, { name: to, ways });
           if (before?.name === to) continue;
@@ -196,12 +197,12 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
             continue;
           }
           // A client that missed the previous change is still stranded, unless its member has become the leader again.
-          moved = [...moved, { system, from: before.name, to, ways: before.ways, at: performance.now() }]
-            .map((move) => (move.system === system && move.to === before.name ? { ...move, to } : move))
-            .filter((move) => move.from !== move.to);
+          changes = [...changes, { system, from: before.name, to, ways: before.ways, at: performance.now() }]
+            .map((change) => (change.system === system && change.to === before.name ? { ...change, to } : change))
+            .filter((change) => change.from !== change.to);
           sightings = null;
-          again.stop();
-          again.within(graceMs - minConnectedMs);
+          nextSample.stop();
+          nextSample.within(graceMs - minConnectedMs);
         }
       }
     },
@@ -221,6 +222,6 @@ export function createStrandedClientTracker(getState: GetMonitorState, emit: (ev
         ...(clients.length === 0 ? {} : { clients: Object.fromEntries(clients) }),
       };
     },
-    stop: again.stop,
+    stop: nextSample.stop,
   };
 }

@@ -17,12 +17,23 @@ export function firstSnapshotTimeFrom(at: number, past: Pick<SnapshotHistory, 'b
   return past.beside(Math.ceil(at) - 0.5, 1) ?? at;
 }
 
+/** Counts the items at or before `at` in a list that is sorted by time. */
+export function countUntil<T>(items: readonly T[], at: number, timeOf: (item: T) => number): number {
+  let [low, high] = [0, items.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (timeOf(items[middle] as T) <= at) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** This many poll intervals without a snapshot are a gap: the machine was suspended or no monitor was running. */
 const gapIntervals = 3;
 
-/** Whether the snapshot is too old to describe the stack at `moment` (epoch ms). */
-export const isSnapshotGap = ({ at, intervalMs }: Snapshot, moment: number): boolean =>
-  moment - at > gapIntervals * intervalMs;
+/** Whether the snapshot is too old to describe the stack at `time` (epoch ms). */
+export const isSnapshotGap = ({ at, intervalMs }: Snapshot, time: number): boolean =>
+  time - at > gapIntervals * intervalMs;
 
 /** A snapshot that is at least this much older than a given second does not represent that second. */
 const maxSnapshotLagMs = 1_500;
@@ -64,14 +75,13 @@ export function adjacentTime(
   if (range === null) return null;
   if (unit === 'second') return adjacentSecond(past, at, direction);
   const first = new Set(incidents.map(({ id }) => id));
-  const moments = events
+  const times = events
     .filter(({ id }) => unit === 'event' || first.has(id))
     .map((event) => firstSnapshotTimeFrom(eventObservedAt(event), past))
-    .filter((moment) => isInDirection(moment, at, direction) && moment >= range.from && moment <= range.to);
-  return moments.length === 0
-    ? null
-    : moments.reduce((one, other) => (isInDirection(one, other, direction) ? other : one));
+    .filter((time) => isInDirection(time, at, direction) && time >= range.from && time <= range.to);
+  if (times.length === 0) return null;
+  return times.reduce((one, other) => (isInDirection(one, other, direction) ? other : one));
 }
 
-const isInDirection = (moment: number, at: number, direction: 1 | -1): boolean =>
-  direction === 1 ? moment > at : moment < at;
+const isInDirection = (time: number, at: number, direction: 1 | -1): boolean =>
+  direction === 1 ? time > at : time < at;

@@ -35,15 +35,15 @@ export function forEachMetricRow(
   report: Report,
   visit: (kind: MetricKind, owner: string, read: (metricIndex: number) => number | null) => void,
 ): void {
-  const all = <Kind extends MetricKind>(
+  const visitRows = <Kind extends MetricKind>(
     kind: Kind,
     rows: readonly (Rows[Kind] & { readonly name: string })[],
-  ): void => {
+  ) => {
     const list = trackedMetrics[kind];
     for (const row of rows) visit(kind, metricOwnerOf(row), (metricIndex) => list[metricIndex]?.read(row) ?? null);
   };
-  all('containers', report.containers);
-  for (const kind of metricKinds) if (kind !== 'containers') all(kind, membersIn(report, kind));
+  visitRows('containers', report.containers);
+  for (const kind of metricKinds) if (kind !== 'containers') visitRows(kind, membersIn(report, kind));
 }
 
 /** Returns one owner's metric values from a report, in list order. Empty if the report has no such row. */

@@ -2,19 +2,13 @@ import type { StackEvent } from '../base/events.ts';
 import { report as assess } from '../stack/assess.ts';
 import { type Incident, incidentsOf } from '../stack/incidents.ts';
 import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom } from './time-steps.ts';
-import type { MonitorStore, SnapshotHistory, StackView, TimeTravel } from './types.ts';
+import type { Monitor, StackView, TimeTravel } from './types.ts';
 
 /**
  * Navigates the history that the monitor has collected since it started. The live position shows `store`. At a past
  * position the monitor keeps running, but listeners are notified only of moves. Stepping past the end returns to live.
  */
-export function createTimeTravel({
-  store,
-  past,
-}: {
-  readonly store: MonitorStore;
-  readonly past: SnapshotHistory;
-}): TimeTravel {
+export function createTimeTravel({ store, past }: Pick<Monitor, 'store' | 'past'>): TimeTravel {
   const listeners = new Set<() => void>();
   /** The past view being shown; null when live. */
   let pastView: { readonly at: number; readonly view: StackView } | null = null;
@@ -32,10 +26,8 @@ export function createTimeTravel({
     if (snapshot === null) return;
     const events = latest.events.filter((event) => eventObservedAt(event) <= at);
     const incidents = incidentsUntil(at, latest.incidents, events);
-    pastView = {
-      at,
-      view: { snapshot, report: assess(snapshot), events, incidents, history: latest.history.until(at) },
-    };
+    const history = latest.history.until(at);
+    pastView = { at, view: { snapshot, report: assess(snapshot), events, incidents, history } };
     notifyListeners();
   }
 
@@ -74,15 +66,13 @@ export function createTimeTravel({
 }
 
 /** Returns the incidents as they were known at `at`: those still ongoing then have no end yet. */
-function incidentsUntil(
-  at: number,
-  incidents: readonly Incident[],
-  events: readonly StackEvent[],
-): readonly Incident[] {
+function incidentsUntil(at: number, incidents: readonly Incident[], events: readonly StackEvent[]) {
   const begun = incidents.filter(({ from }) => from <= at);
   const over = ({ to }: Incident): boolean => to !== null && to <= at;
   if (begun.every(over)) return begun;
-  const then = incidentsOf(events);
+  const rebuilt = incidentsOf(events);
   // An incident whose first events have been evicted from the log cannot be rebuilt.
-  return begun.flatMap((incident) => (over(incident) ? incident : (then.find(({ id }) => id === incident.id) ?? [])));
+  return begun.flatMap((incident) =>
+    over(incident) ? incident : (rebuilt.find(({ id }) => id === incident.id) ?? []),
+  );
 }

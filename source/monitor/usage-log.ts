@@ -6,22 +6,18 @@ import type { ContainerDetails, Engine, UsageSampler } from '../engine/types.ts'
 
 /** Keeps the latest resource usage of each container, and samples only the requested ones. */
 export function createUsageLog(now: () => number) {
-  const attempts = new Map<string, ProbeHistory<ResourceUsageSample>>();
+  const histories = new Map<string, ProbeHistory<ResourceUsageSample>>();
   let sampler: { engine: Engine; sampler: UsageSampler } | null = null;
   let sampledAt = Number.NEGATIVE_INFINITY;
   const everyMs = (): number => sampler?.sampler.everyMs ?? 0;
   /** A container counts as new until it has two samples, which rates require. */
   const isNew = ({ container }: ContainerDetails): boolean => {
-    const known = attempts.get(container.id);
+    const known = histories.get(container.id);
     return known === undefined || (known.problem === null && known.value?.cpuPercent === null);
   };
 
   return {
-    async sample(
-      engine: Engine,
-      details: readonly ContainerDetails[],
-      wanted: (name: string) => boolean,
-    ): Promise<void> {
+    async sample(engine: Engine, details: readonly ContainerDetails[], wanted: (name: string) => boolean) {
       if (sampler?.engine !== engine) sampler = { engine, sampler: engine.usage() };
       const running = details.filter(({ container }) => container.state === 'running' && wanted(container.name));
       if (performance.now() - sampledAt < 0.9 * everyMs() && !running.some(isNew)) return;
@@ -31,8 +27,8 @@ export function createUsageLog(now: () => number) {
       for (const { container } of running) {
         const found = sampled.get(container.id);
         if (found === undefined) continue;
-        const before = attempts.get(container.id);
-        attempts.set(
+        const before = histories.get(container.id);
+        histories.set(
           container.id,
           found instanceof Error
             ? { value: before?.value ?? null, at: before?.at ?? null, tookMs: null, problem: toProblem(found) }
@@ -42,13 +38,12 @@ export function createUsageLog(now: () => number) {
     },
     /** An off-screen container is not sampled, so its last reading ages and becomes stale. */
     read(container: Container, at: number, intervalMs: number): Reading<ResourceUsageSample> {
-      const known = attempts.get(container.id);
-      return known === undefined
-        ? neverRead
-        : toReading(known, at, intervalMs + everyMs(), container.state === 'running');
+      const known = histories.get(container.id);
+      if (known === undefined) return neverRead;
+      return toReading(known, at, intervalMs + everyMs(), container.state === 'running');
     },
     keepOnly(ids: ReadonlySet<string>): void {
-      for (const id of attempts.keys()) if (!ids.has(id)) attempts.delete(id);
+      for (const id of histories.keys()) if (!ids.has(id)) histories.delete(id);
     },
   };
 }

@@ -19,20 +19,22 @@ import { isSnapshotStale, verdictOf } from './verdict.ts';
  */
 export function report(snapshot: Snapshot): Report {
   const containers = assessContainers(snapshot);
-  const judged = judgeSystems(snapshot);
-  const reasons = [...judged.values()].flatMap((clusters) =>
-    clusters.flatMap(({ name, part }) => (clusters.length < 2 ? (part?.reasons ?? []) : reasonsOf(name, part))),
+  const assessed = assessSystems(snapshot);
+  const reasons = [...assessed.values()].flatMap((clusters) =>
+    clusters.flatMap(({ name, assessment }) =>
+      clusters.length < 2 ? (assessment?.reasons ?? []) : reasonsOf(name, assessment),
+    ),
   );
   const { engine } = snapshot;
   const isStale = isSnapshotStale(snapshot);
-  const several = [...judged].filter(([, clusters]) => clusters.length > 1);
+  const several = [...assessed].filter(([, clusters]) => clusters.length > 1);
   const clusterReports = several.flatMap(([system, clusters]) =>
-    clusters.flatMap(({ name, part }) => {
-      const own = withUnknownIfStale(part, isStale);
+    clusters.flatMap(({ name, assessment }) => {
+      const own = withUnknownIfStale(assessment, isStale);
       return own === null ? [] : [{ system, name, ...own } as ClusterReport];
     }),
   );
-  const whole: Report = {
+  const result: Report = {
     schema: 1,
     at: new Date(snapshot.at).toISOString(),
     stack: snapshot.stack,
@@ -49,9 +51,9 @@ export function report(snapshot: Snapshot): Report {
     ...(snapshot.stranded === undefined ? {} : { stranded: snapshot.stranded }),
     ...(snapshot.unhealed === undefined ? {} : { unhealed: snapshot.unhealed.map(withErrorCode) }),
     ...(several.length === 0 ? {} : { clusters: clusterReports }),
-    ...bySystem<ReportsBySystem>((name) => withUnknownIfStale(judged.get(name)?.[0]?.part, isStale)),
+    ...bySystem<ReportsBySystem>((name) => withUnknownIfStale(assessed.get(name)?.[0]?.assessment, isStale)),
   };
-  return withHosts(whole, snapshot);
+  return withHosts(result, snapshot);
 }
 
 const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>
@@ -63,53 +65,49 @@ const unhealedReasons = ({ unhealed = [] }: Snapshot): readonly Reason[] =>
 const withErrorCode = (fault: UnhealedFault): UnhealedFault =>
   fault.error === undefined ? fault : { ...fault, code: fault.code ?? 'precondition.undo-failed' };
 
-type JudgedCluster = { readonly name: string; readonly part: SystemAssessment | null };
+type AssessedCluster = { readonly name: string; readonly assessment: SystemAssessment | null };
 
 /** Assesses the systems in list order. A system's dependencies are assessed first, from the same cluster's snapshot. */
-function judgeSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly JudgedCluster[]> {
-  const judged = new Map<Snapshot, Map<Name, SystemAssessment | null>>();
+function assessSystems(snapshot: Snapshot): ReadonlyMap<Name, readonly AssessedCluster[]> {
+  const assessed = new Map<Snapshot, Map<Name, SystemAssessment | null>>();
   const clustersOf = (name: Name): readonly Cluster[] =>
     (systems[name] as System).clusters?.(snapshot) ?? [{ name: '', snapshot }];
-  const judge = (name: Name, clusterSnapshot: Snapshot): SystemAssessment | null => {
-    const parts = judged.get(clusterSnapshot) ?? new Map<Name, SystemAssessment | null>();
-    judged.set(clusterSnapshot, parts);
-    const known = parts.get(name);
+  const assess = (name: Name, clusterSnapshot: Snapshot): SystemAssessment | null => {
+    const assessments = assessed.get(clusterSnapshot) ?? new Map<Name, SystemAssessment | null>();
+    assessed.set(clusterSnapshot, assessments);
+    const known = assessments.get(name);
     if (known !== undefined) return known;
     const system: System = systems[name];
     // A system without clusters of its own, such as a proxy, may depend on all clusters of another system.
-    const base = (other: Name) =>
-      system.clusters === undefined ? judgeAllClusters(other) : judge(other, clusterSnapshot);
-    const below = Object.fromEntries((system.standsOn ?? []).map((other) => [other, base(other)]));
-    const part = system.judge(clusterSnapshot, below as DependencyAssessments);
-    parts.set(name, part);
-    return part;
+    const assessDependency = (other: Name) =>
+      system.clusters === undefined ? assessAllClusters(other) : assess(other, clusterSnapshot);
+    const dependencies = Object.fromEntries((system.standsOn ?? []).map((other) => [other, assessDependency(other)]));
+    const assessment = system.judge(clusterSnapshot, dependencies as DependencyAssessments);
+    assessments.set(name, assessment);
+    return assessment;
   };
-  const judgeAllClusters = (name: Name): SystemAssessment | null => {
-    const [first = null, ...others] = clustersOf(name).map((cluster) => judge(name, cluster.snapshot));
+  const assessAllClusters = (name: Name): SystemAssessment | null => {
+    const [first = null, ...others] = clustersOf(name).map((cluster) => assess(name, cluster.snapshot));
     if (first === null || others.length === 0) return first;
-    return { ...first, others: others.flatMap((part) => part?.report ?? []) };
+    return { ...first, others: others.flatMap((assessment) => assessment?.report ?? []) };
   };
   return new Map(
     systemNames.map((name) => [
       name,
-      clustersOf(name).map((cluster) => ({ name: cluster.name, part: judge(name, cluster.snapshot) })),
+      clustersOf(name).map((cluster) => ({ name: cluster.name, assessment: assess(name, cluster.snapshot) })),
     ]),
   );
 }
 
 /** Tags reasons with their cluster, and prefixes the text with its name unless the reason names a member. */
-const reasonsOf = (cluster: string, part: SystemAssessment | null): readonly Reason[] =>
-  (part?.reasons ?? []).map((reason) => ({
+const reasonsOf = (cluster: string, assessment: SystemAssessment | null): readonly Reason[] =>
+  (assessment?.reasons ?? []).map((reason) => ({
     ...reason,
     cluster,
     text: reason.member === undefined ? `${sanitizeLine(cluster)}: ${reason.text}` : reason.text,
   }));
 
-/** Replaces the verdict with 'unknown' if the data is stale. */
-const withUnknownIfStale = (
-  judged: SystemAssessment | null | undefined,
-  isStale: boolean,
-): ReportsBySystem[Name] | null => {
-  const report = judged?.report ?? null;
+function withUnknownIfStale(assessment: SystemAssessment | null | undefined, isStale: boolean) {
+  const report = assessment?.report ?? null;
   return (report !== null && isStale ? { ...report, verdict: 'unknown' } : report) as ReportsBySystem[Name] | null;
-};
+}

@@ -28,10 +28,7 @@ export function membersIn<Kind extends Name>(report: Report, system: Kind): read
  * Returns an error message if a change is ambiguous because there are several clusters, each with its own leader and
  * tolerance; otherwise null. `of` lists the systems to be changed (default: all).
  */
-export function ambiguousClusterMessage(
-  { clusters = [] }: Report,
-  of: readonly (string | null)[] = systemNames,
-): string | null {
+export function ambiguousClusterMessage({ clusters = [] }: Report, of: readonly (string | null)[] = systemNames) {
   const concerned = systemNames.flatMap((name) =>
     of.includes(name) ? [name, ...((systems[name] as System).standsOn ?? [])] : [],
   );
@@ -48,13 +45,10 @@ export function describeStackSize(report: Report): string {
 }
 
 /** Narrows a report to one cluster. Systems that share its clustering keep their matching cluster (its Sentinels) or none. */
-export function narrowReportToCluster(
-  report: Report,
-  { system, name }: Pick<ClusterReport, 'system' | 'name'>,
-): Report {
+export function narrowReportToCluster(report: Report, { system, name }: Pick<ClusterReport, 'system' | 'name'>) {
   const { clusters = [], ...rest } = report;
-  const divide = (kind: Name) => (systems[kind] as System).clusters;
-  const alike = systemNames.filter((other) => divide(other) === divide(system));
+  const clusteringOf = (kind: Name) => (systems[kind] as System).clusters;
+  const alike = systemNames.filter((other) => clusteringOf(other) === clusteringOf(system));
   const own = (other: Name) => clusters.find((cluster) => cluster.system === other && cluster.name === name) ?? null;
   return { ...rest, ...Object.fromEntries(alike.map((other) => [other, own(other)])) } as Report;
 }
@@ -66,16 +60,16 @@ export function narrowReportToCluster(
 export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snapshot | null {
   const several = systemNames.flatMap((system) => {
     const clusters = (systems[system] as System).clusters?.(snapshot) ?? [];
-    const meant = clusters.find((cluster) => cluster.name === name && name !== '');
+    const match = clusters.find((cluster) => cluster.name === name && name !== '');
     // A single cluster may still match, because it can be the last one left of several.
-    return clusters.length < 2 && meant === undefined ? [] : [{ system, meant }];
+    return clusters.length < 2 && match === undefined ? [] : [{ system, match }];
   });
-  const meant = several.filter((one) => one.meant !== undefined);
-  if (meant.length === 0) return null;
-  const bases = new Set(meant.flatMap(({ system }) => (systems[system] as System).standsOn ?? []));
-  const others = several.filter((one) => one.meant === undefined && !bases.has(one.system));
+  const matches = several.filter((one) => one.match !== undefined);
+  if (matches.length === 0) return null;
+  const dependencies = new Set(matches.flatMap(({ system }) => (systems[system] as System).standsOn ?? []));
+  const others = several.filter((one) => one.match === undefined && !dependencies.has(one.system));
   const without = { ...snapshot, ...Object.fromEntries(others.map(({ system }) => [system, null])) };
-  const kept = meant.reduce<Snapshot>((all, one) => intersectMembers(all, one.meant?.snapshot ?? all), without);
+  const kept = matches.reduce<Snapshot>((all, one) => intersectMembers(all, one.match?.snapshot ?? all), without);
   const containersOf = (source: Snapshot) =>
     new Set(systemNames.flatMap((system) => (source[system] ?? []).map(({ container }) => container)));
   const [here, before] = [containersOf(kept), containersOf(snapshot)];
@@ -86,14 +80,11 @@ export function narrowSnapshotToCluster(snapshot: Snapshot, name: string): Snaps
 }
 
 /** Keeps only the members that are in both snapshots. */
-const intersectMembers = (one: Snapshot, other: Snapshot): Snapshot =>
-  ({
-    ...other,
-    ...Object.fromEntries(
-      systemNames.map((system) => {
-        const names = new Set((one[system] ?? []).map(({ name }) => name));
-        const both = (other[system] ?? []).filter(({ name }) => names.has(name));
-        return [system, both.length === 0 ? null : both];
-      }),
-    ),
-  }) as Snapshot;
+function intersectMembers(one: Snapshot, other: Snapshot): Snapshot {
+  const members = systemNames.map((system) => {
+    const names = new Set((one[system] ?? []).map(({ name }) => name));
+    const both = (other[system] ?? []).filter(({ name }) => names.has(name));
+    return [system, both.length === 0 ? null : both];
+  });
+  return { ...other, ...Object.fromEntries(members) };
+}

@@ -23,27 +23,24 @@ export function eventsBetween(
   at: number,
 ): { readonly events: readonly EventInput[]; readonly known: DiffBaseline } {
   const differences = before === null ? [watchingEvent(next)] : differencesBetween(before, next);
-  return {
-    events: differences.map((difference) => ({ ...difference, at })),
-    known: {
-      report: next,
-      systems: updateKnownSystems(next, before?.systems),
-      levels: updateKnownLevels(next, before?.levels),
-    },
-  };
+  const [systems, levels] = [updateKnownSystems(next, before?.systems), updateKnownLevels(next, before?.levels)];
+  return { events: differences.map((difference) => ({ ...difference, at })), known: { report: next, systems, levels } };
 }
 
 function differencesBetween({ report: previous, systems, levels }: DiffBaseline, next: Report): Difference[] {
   const verdicts = verdictDifferences(previous, next, levels);
-  const [engine = null, ...hosts] = [engineDifference(previous, next) ?? [], hostDifferences(previous, next)].flat();
+  const [engine = null, ...hosts] =
+    previous.engine.state === next.engine.state
+      ? hostDifferences(previous, next)
+      : [connectionEvent('engine', 'the container engine', next.engine)];
   // Merge the loss of the engine and the resulting verdict change into one event.
-  const judged = engine === null ? undefined : verdicts.find(({ system }) => system === 'engine');
+  const engineVerdict = engine === null ? undefined : verdicts.find(({ system }) => system === 'engine');
   return [
-    ...(engine === null ? [] : [{ ...judged, ...engine }]),
+    ...(engine === null ? [] : [{ ...engineVerdict, ...engine }]),
     ...hosts,
     ...containerDifferences(previous.containers, next.containers),
     ...systemDifferences(previous, next, systems),
-    ...verdicts.filter((line) => line !== judged),
+    ...verdicts.filter((line) => line !== engineVerdict),
   ];
 }
 
@@ -52,9 +49,4 @@ function watchingEvent(report: Report): Difference {
   const text = `watching ${sanitizeLine(stack)}: ${verdict.level}, ${describeStackSize(report)}`;
   const level = verdict.level === 'ok' ? 'info' : eventLevelByVerdict[verdict.level];
   return { source: 'paws-top', subject: null, level, code: 'monitor.started', text };
-}
-
-function engineDifference(previous: Report, next: Report): Difference | null {
-  if (previous.engine.state === next.engine.state) return null;
-  return connectionEvent('engine', 'the container engine', next.engine);
 }

@@ -52,7 +52,7 @@ export const hostReasons = ({ engine, at }: Snapshot): readonly Reason[] =>
   });
 
 export const hostDifferences = (previous: Report, next: Report): readonly Difference[] =>
-  (previous.engine.state === next.engine.state ? (next.hosts ?? []) : []).flatMap((host) => {
+  (next.hosts ?? []).flatMap((host) => {
     const before = previous.hosts?.find(({ name }) => name === host.name) ?? host;
     return before.state === host.state ? [] : connectionEvent('host', `host ${host.name}`, host);
   });

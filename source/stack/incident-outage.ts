@@ -6,7 +6,7 @@ import type { Incident } from './incidents.ts';
 const pollWindowMs = 3_000;
 /** Window before a failed heartbeat write, in ms. The previous write was acknowledged one second earlier. */
 const heartbeatWindowMs = 2_000;
-/** A leader that is cut off or frozen may be noticed only when its lease has expired. ms */
+/** A leader that is cut off or frozen may be noticed only when its lease has expired. */
 const leaseWindowMs = 30_000;
 
 /**
@@ -17,14 +17,16 @@ const leaseWindowMs = 30_000;
 export function withOutageStart(incident: Incident, log: readonly StackEvent[]): Incident {
   if (incident.outageSince === null) return incident;
   const events = eventsOf(incident, log);
-  const signs = events.map(incidentSignalOf);
+  const signals = events.map(incidentSignalOf);
   // Once a write has failed, only a successful write ends the outage.
-  const proven = signs.findIndex(({ proof, taken }) => proof && taken === false);
-  const resumed = signs.findLastIndex(({ proof, taken }, index) => taken && (proof || proven < 0 || index < proven));
+  const failedWrite = signals.findIndex(({ proof, taken }) => proof && taken === false);
+  const resumed = signals.findLastIndex(
+    ({ proof, taken }, index) => taken && (proof || failedWrite < 0 || index < failedWrite),
+  );
   // Sentinels may declare the old master down after its successor has taken over.
   const isLateDetection = ({ detected }: IncidentSignal): boolean => detected && incident.outageMs !== 0;
   const outageEvent =
-    events[signs.findIndex((sign, index) => index > resumed && sign.taken === false && !isLateDetection(sign))];
+    events[signals.findIndex((signal, index) => index > resumed && signal.taken === false && !isLateDetection(signal))];
   // An event with a timestamp in the future means that the system clock has since been set back.
   if (outageEvent === undefined || outageEvent.seenAt > (events.at(-1)?.seenAt ?? 0)) return incident;
   const floor = Math.max(incident.from, events[resumed]?.at ?? 0);
@@ -32,11 +34,12 @@ export function withOutageStart(incident: Incident, log: readonly StackEvent[]):
   const within = (ms: number) => causes.filter(({ at }) => outageEvent.at - at <= ms);
   const { proof } = incidentSignalOf(outageEvent);
   const leader = proof ? null : lostLeader(events.slice(resumed + 1));
-  const silencing = within(leaseWindowMs).filter(
+  const leaderFaults = within(leaseWindowMs).filter(
     (cause) => cause.subject === leader && isInEffect(cause, events, outageEvent),
   );
   const recent = within(proof ? heartbeatWindowMs : pollWindowMs);
-  if (leader !== null && silencing.length > 0) return { ...incident, outageSince: Math.min(...timesOf(silencing)) };
+  if (leader !== null && leaderFaults.length > 0)
+    return { ...incident, outageSince: Math.min(...timesOf(leaderFaults)) };
   return { ...incident, outageSince: Math.max(floor, ...timesOf(recent.length > 0 ? recent : [outageEvent])) };
 }
 

@@ -18,21 +18,21 @@ const maxMembers = 50;
 export function addIncidentEvent(
   incident: Incident,
   event: StackEvent,
-  sign: IncidentSignal,
+  signal: IncidentSignal,
   floor: number,
   log: readonly StackEvent[],
 ): Incident {
-  const began = beganAt(incident, event, sign, floor);
+  const began = beganAt(incident, event, signal, floor);
   const updated = {
     ...withStart(incident, began),
     events: incident.events.length < maxEvents ? [...incident.events, event.id] : incident.events,
-    affected: withMember(incident.affected, sign.member),
-    ...(sign.proof && sign.taken === false ? { proven: true as const } : {}),
+    affected: withMember(incident.affected, signal.member),
+    ...(signal.proof && signal.taken === false ? { proven: true as const } : {}),
     ...(event.lostMs === undefined ? {} : { lostMs: Math.max(incident.lostMs ?? 0, event.lostMs) }),
   };
-  const caused = sign.cause && isBetterCause(incident, event, began < incident.from) ? causeOf(event) : updated.cause;
-  const next = updateOutage(withElectionPhases({ ...updated, cause: caused }, event.at, sign), event.at, sign);
-  const mayDateOutage = sign.cause || sign.detected || sign.taken === false;
+  const caused = signal.cause && isBetterCause(incident, event, began < incident.from) ? causeOf(event) : updated.cause;
+  const next = updateOutage(withElectionPhases({ ...updated, cause: caused }, event.at, signal), event.at, signal);
+  const mayDateOutage = signal.cause || signal.detected || signal.taken === false;
   return mayDateOutage && incident.events.length < maxEvents ? withOutageStart(next, log) : next;
 }
 
@@ -63,15 +63,8 @@ function beganAt({ from }: Incident, { at }: StackEvent, { trouble }: IncidentSi
 function withStart(incident: Incident, from: number): Incident {
   const by = incident.from - from;
   if (by === 0) return incident;
-  const { detectedMs, electedMs, writableMs, redundantMs } = incident.phases;
-  const later = (ms: number | null) => (ms === null ? null : ms + by);
-  const phases = {
-    detectedMs: later(detectedMs),
-    electedMs: later(electedMs),
-    writableMs: later(writableMs),
-    redundantMs: later(redundantMs),
-  };
-  return { ...incident, from, phases };
+  const phases = Object.entries(incident.phases).map(([phase, ms]) => [phase, ms === null ? null : ms + by]);
+  return { ...incident, from, phases: Object.fromEntries(phases) };
 }
 
 function isBetterCause({ cause, from }: Incident, { at }: StackEvent, earlier: boolean): boolean {
@@ -93,14 +86,14 @@ function withElectionPhases(incident: Incident, at: number, { detected, elected 
 }
 
 /** Starts the outage when the system stops accepting writes, and ends it when the system accepts them again. */
-function updateOutage(incident: Incident, at: number, sign: IncidentSignal): Incident {
+function updateOutage(incident: Incident, at: number, signal: IncidentSignal): Incident {
   const { outageSince, outageMs, from } = incident;
-  if (sign.taken === null || outageMs === null) return incident;
-  if (sign.taken) {
-    return outageSince === null || (incident.proven && !sign.proof) ? incident : endOutage(incident, outageSince, at);
+  if (signal.taken === null || outageMs === null) return incident;
+  if (signal.taken) {
+    return outageSince === null || (incident.proven && !signal.proof) ? incident : endOutage(incident, outageSince, at);
   }
   // This detection is about the old master; a new master may have taken over already, so do not start a second outage.
-  if (outageSince !== null || (sign.detected && outageMs > 0)) return incident;
+  if (outageSince !== null || (signal.detected && outageMs > 0)) return incident;
   return { ...incident, outageSince: Math.max(from, at) };
 }
 

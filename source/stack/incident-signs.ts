@@ -33,8 +33,9 @@ export function incidentSignalOf(event: StackEvent): IncidentSignal {
   const part = componentOf(event);
   if (topic === 'verdict' || topic.startsWith(verdictTopicPrefix)) {
     // A component that was removed from the stack has no verdict and counts as ok.
-    const judged = topic === 'verdict' ? null : ((fact?.value ?? 'ok') as Level);
-    return { ...emptySignal, part, level: judged };
+    const verdict = topic === 'verdict' ? null : ((fact?.value ?? 'ok') as Level);
+    const flags = { cause: false, trouble: false, detected: false, elected: false, proof: false };
+    return { ...flags, part, level: verdict, taken: null, member: null };
   }
   const meaning = factMeaningOf(event);
   const elected = mark === 'elected' || meaning.elected === true;
@@ -51,17 +52,6 @@ export function incidentSignalOf(event: StackEvent): IncidentSignal {
     member: trouble || elected ? subject : null,
   };
 }
-const emptySignal: IncidentSignal = {
-  part: null,
-  level: null,
-  cause: false,
-  trouble: false,
-  detected: false,
-  elected: false,
-  taken: null,
-  proof: false,
-  member: null,
-};
 
 function componentOf(event: StackEvent): StackComponent | null {
   const { system, source, fact } = event;

@@ -51,6 +51,9 @@ export type Incident = {
   readonly events: readonly number[];
 };
 
+type Incidents = readonly Incident[];
+type Log = readonly StackEvent[];
+
 const maxIncidents = 500;
 /** Maximum delay between a cause and its visible effect, in ms. */
 const causeWindowMs = 30_000;
@@ -62,11 +65,7 @@ const maxEventsScanned = 1_000;
  * that is reported late moves the start back. `log` holds the retained events, oldest first. The function is pure and
  * returns the same array if nothing changed.
  */
-export function updateIncidents(
-  incidents: readonly Incident[],
-  event: StackEvent,
-  log: readonly StackEvent[] = [],
-): readonly Incident[] {
+export function updateIncidents(incidents: Incidents, event: StackEvent, log: Log = []): Incidents {
   const sign = incidentSignalOf(event);
   if (sign.part === null) return incidents;
   const index = indexOfOpen(incidents, sign.part, sign.cause);
@@ -81,49 +80,40 @@ export function updateIncidents(
     if (current === undefined || !current.open.includes(sign.part)) return incidents;
     const updated = addIncidentEvent(current, event, sign, event.at, log);
     const open = current.open.filter((part) => part !== sign.part);
-    return upsertIncident(
-      incidents,
-      index,
-      open.length > 0 ? { ...updated, open } : closeIncident({ ...updated, open }, event.at),
-    );
+    const next = open.length > 0 ? { ...updated, open } : closeIncident({ ...updated, open }, event.at);
+    return upsertIncident(incidents, index, next);
   }
   // The component is unknown because the engine is unreachable, which the engine's incident already covers.
-  if (sign.level === 'unknown' && sign.part !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0) {
+  if (sign.level === 'unknown' && sign.part !== 'engine' && indexOfOpen(incidents, 'engine', true) >= 0)
     return incidents;
-  }
   // Do not split off a component that another system's incident already waits for, or that incident would never close.
-  const isOthers = current !== undefined && current.system !== sign.part && !current.open.includes(sign.part);
-  const own = isOthers && hasCause(incidents, event, sign.part, log);
+  const isOtherSystem = current !== undefined && current.system !== sign.part && !current.open.includes(sign.part);
+  const own =
+    isOtherSystem && precedingEvents(incidents, event, sign.part, log).some((one) => incidentSignalOf(one).cause);
   if (current === undefined || own) return openIncident(incidents, event, sign.part, log);
-  const noted = addIncidentEvent(current, event, sign, event.at, log);
+  const updated = addIncidentEvent(current, event, sign, event.at, log);
   const open = [...new Set([...current.open, sign.part])];
-  return upsertIncident(incidents, index, withDependencyCause({ ...noted, open }, incidents));
+  return upsertIncident(incidents, index, withDependencyCause({ ...updated, open }, incidents));
 }
 
 /** Derives incidents from an event log. To continue from known incidents (`after`), pass the first new index as `from`. */
 export function incidentsOf(
-  log: readonly StackEvent[],
-  { after = [], from = 0 }: { readonly after?: readonly Incident[]; readonly from?: number } = {},
-): readonly Incident[] {
-  let incidents = after;
-  for (let index = from; index < log.length; index += 1) {
-    const event = log[index];
-    if (event !== undefined) incidents = updateIncidents(incidents, event, log);
-  }
-  return incidents;
+  log: Log,
+  { after = [], from = 0 }: { readonly after?: Incidents; readonly from?: number } = {},
+): Incidents {
+  return log.slice(from).reduce((incidents, event) => updateIncidents(incidents, event, log), after);
 }
 
 /** Finds a component's open incident or, unless `strictly`, that of the system it serves (Redis for the Sentinels). */
-function indexOfOpen(incidents: readonly Incident[], part: StackComponent, strictly: boolean): number {
+function indexOfOpen(incidents: Incidents, part: StackComponent, strictly: boolean): number {
   const own = incidents.findLastIndex(({ system, to }) => to === null && system === part);
   const served = strictly ? null : servedBy(part);
-  return own >= 0 || served === null
-    ? own
-    : incidents.findLastIndex(({ system, to }) => to === null && system === served);
+  if (own >= 0 || served === null) return own;
+  return incidents.findLastIndex(({ system, to }) => to === null && system === served);
 }
 
 /** Replaces or appends an incident, keeping the list sorted by start. Over the limit, the oldest closed one is dropped. */
-function upsertIncident(incidents: readonly Incident[], index: number, next: Incident): readonly Incident[] {
+function upsertIncident(incidents: Incidents, index: number, next: Incident): Incidents {
   const moved = incidents[index]?.from !== next.from;
   const all = index < 0 ? [...incidents, next] : incidents.with(index, next);
   const sorted = moved ? all.sort((a, b) => a.from - b.from || a.id - b.id) : all;
@@ -132,12 +122,7 @@ function upsertIncident(incidents: readonly Incident[], index: number, next: Inc
   return sorted.toSpliced(Math.max(0, oldest), 1);
 }
 
-function openIncident(
-  incidents: readonly Incident[],
-  event: StackEvent,
-  part: StackComponent,
-  log: readonly StackEvent[],
-): readonly Incident[] {
+function openIncident(incidents: Incidents, event: StackEvent, part: StackComponent, log: Log): Incidents {
   const floor = earliestStartOf(incidents, part, event);
   const before = precedingEvents(incidents, event, part, log);
   const signs = before.map((one) => ({ event: one, sign: incidentSignalOf(one) }));
@@ -163,16 +148,9 @@ function openIncident(
 }
 
 /** Returns the component's recent events from the first symptom on, except our own changes that had already ended. */
-function precedingEvents(
-  incidents: readonly Incident[],
-  event: StackEvent,
-  part: StackComponent,
-  log: readonly StackEvent[],
-): readonly StackEvent[] {
-  const since = Math.max(
-    0,
-    ...incidents.flatMap(({ system, events }) => (system === part ? (events.at(-1) ?? 0) : [])),
-  );
+function precedingEvents(incidents: Incidents, event: StackEvent, part: StackComponent, log: Log): Log {
+  const lastIds = incidents.flatMap(({ system, events }) => (system === part ? (events.at(-1) ?? 0) : []));
+  const since = Math.max(0, ...lastIds);
   const end = log.findLastIndex(({ id }) => id < event.id);
   const found: StackEvent[] = [];
   let first = 0;
@@ -189,15 +167,8 @@ function precedingEvents(
   return found.slice(first);
 }
 
-const hasCause = (
-  incidents: readonly Incident[],
-  event: StackEvent,
-  part: StackComponent,
-  log: readonly StackEvent[],
-): boolean => precedingEvents(incidents, event, part, log).some((one) => incidentSignalOf(one).cause);
-
 /** Returns the earliest allowed start: the end of the previous incident. Future ends (clock set back) are ignored. */
-function earliestStartOf(incidents: readonly Incident[], part: StackComponent, { seenAt }: StackEvent): number {
+function earliestStartOf(incidents: Incidents, part: StackComponent, { seenAt }: StackEvent): number {
   return incidents.findLast(({ system, to }) => system === part && to !== null && to <= seenAt)?.to ?? 0;
 }
 
@@ -205,7 +176,7 @@ function earliestStartOf(incidents: readonly Incident[], part: StackComponent, {
  * Corrects an open incident after the system clock was set back, which shows as an event seen before the incident's
  * start. The incident is shifted as if no time had passed since its last event.
  */
-function adjustForClockChange({ seenAt }: StackEvent, incident: Incident, log: readonly StackEvent[]): Incident {
+function adjustForClockChange({ seenAt }: StackEvent, incident: Incident, log: Log): Incident {
   const { from, outageSince, events } = incident;
   if (seenAt >= from) return incident;
   const lastAt = log.findLast(({ id }) => id === events.at(-1))?.seenAt ?? from;
@@ -214,7 +185,7 @@ function adjustForClockChange({ seenAt }: StackEvent, incident: Incident, log: r
 }
 
 /** Attributes an incident without a cause to a recent stack-wide change by paws-top, such as a profile change. */
-function withStackWideCause(incident: Incident, event: StackEvent, log: readonly StackEvent[]): Incident {
+function withStackWideCause(incident: Incident, event: StackEvent, log: Log): Incident {
   if (incident.cause !== null) return incident;
   const end = log.findLastIndex(({ id }) => id < event.id);
   for (let index = end; index >= Math.max(0, end - maxEventsScanned); index -= 1) {
@@ -227,14 +198,14 @@ function withStackWideCause(incident: Incident, event: StackEvent, log: readonly
 }
 
 /** Attributes an incident without a cause to an ongoing outage of a system that it depends on. */
-function withDependencyCause(incident: Incident, incidents: readonly Incident[]): Incident {
+function withDependencyCause(incident: Incident, incidents: Incidents): Incident {
   if (incident.cause !== null) return incident;
   const dependencies = componentDependenciesOf(incident.system);
   const base = incidents.find(
     ({ system, to, outageSince }) => to === null && outageSince !== null && dependencies.includes(system),
   );
   if (base === undefined) return incident;
-  const lacks = `${base.system} has no ${writerRoleOf(base.system) ?? 'leader'}`;
-  const text = base.cause === null ? lacks : `${lacks}: ${base.cause.text}`;
+  const summary = `${base.system} has no ${writerRoleOf(base.system) ?? 'leader'}`;
+  const text = base.cause === null ? summary : `${summary}: ${base.cause.text}`;
   return { ...incident, cause: { text, by: base.cause?.by ?? null, system: base.system } };
 }

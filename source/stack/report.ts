@@ -17,7 +17,6 @@ export type Reason = {
   /** The cluster name, if the system has several clusters. */
   readonly cluster?: string;
   readonly level: Level;
-  /** A human-readable sentence. */
   readonly text: string;
   /** A suggested fix, given when clients are blocked. */
   readonly mend?: string;

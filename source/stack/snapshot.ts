@@ -11,7 +11,7 @@ export type ProbedMember<T> = {
   readonly name: string;
   readonly container: string;
   readonly aliases: readonly string[];
-  /** As in `Member`. */
+  /** Copied from the discovered `Member`. */
   readonly cluster?: string;
   readonly keptBy?: readonly string[];
   readonly via: Via | null;
@@ -65,7 +65,6 @@ export type Snapshot = {
   readonly containers: readonly (Container & { readonly usage: Reading<ResourceUsageSample> })[];
   /** Absent if no client is stranded or the check has not run. */
   readonly stranded?: readonly StrandedClient[];
-  /** Absent if there is none. */
   readonly unhealed?: readonly UnhealedFault[];
   /** Absent if the `observe` monitoring containers are not running. */
   readonly graphs?: DashboardServer;

@@ -36,9 +36,8 @@ const writableOf = (now: SystemTypes['report'], last: SystemTypes['report'] | un
   now.writable === null && last?.writable != null ? { writable: last.writable } : {};
 
 /**
- * Lists changes within the systems: leaders, quorums, members and roles. Changes in responsiveness are always reported;
- * the others only if the current state is known, compared with the last known state. Added or removed systems are
- * skipped.
+ * Lists changes of leaders, quorums, members and roles, compared with the last known state. While a system's state is
+ * unknown, only changes in responsiveness are reported. Added or removed systems are skipped.
  */
 export function systemDifferences(previous: Report, next: Report, known: KnownSystems): Difference[] {
   const before = new Map(listClusters(previous).map((one) => [one.key, one.report]));

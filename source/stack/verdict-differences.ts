@@ -8,7 +8,6 @@ import type { Level, Report } from './report.ts';
 
 const parts: readonly StackComponent[] = ['engine', ...systemNames, 'containers'];
 
-/** Maps a verdict level to the severity of its event. */
 export const eventLevelByVerdict: Readonly<Record<Level, StackEvent['level']>> = {
   ok: 'good',
   degraded: 'warning',
@@ -16,7 +15,6 @@ export const eventLevelByVerdict: Readonly<Record<Level, StackEvent['level']>> =
   unknown: 'warning',
 };
 
-/** The last known verdict level of each component. */
 export type KnownLevels = Readonly<Partial<Record<StackComponent, Level>>>;
 
 /** Updates the last known levels. While the engine is unreachable, the other components keep their previous level. */
@@ -26,9 +24,8 @@ export function updateKnownLevels(next: Report, before: KnownLevels | null = nul
 }
 
 /**
- * Lists verdict changes: one per component (fact `verdict.PART`; null if an unhealthy component left the stack), and
- * one for the whole stack (fact `verdict`) unless a component's change is identical. In both cases `whole` carries the
- * stack's level.
+ * Lists verdict changes: one per component (fact `verdict.PART`; null if an unhealthy component left the stack), and one
+ * for the stack (fact `verdict`) unless a component's change is identical. Either way, `whole` has the stack's level.
  */
 export function verdictDifferences(previous: Report, next: Report, was: KnownLevels): Difference[] {
   const is = levelsOf(next);
@@ -39,9 +36,9 @@ export function verdictDifferences(previous: Report, next: Report, was: KnownLev
     return from === undefined || from === to || (isStale && part !== 'engine') ? [] : [{ part, from, to }];
   });
   const { level: whole } = next.verdict;
-  const moved = previous.verdict.level !== whole;
+  const hasStackChanged = previous.verdict.level !== whole;
   const [only] = changed;
-  const same = moved && changed.length === 1 && only?.from === previous.verdict.level && only.to === whole;
+  const same = hasStackChanged && changed.length === 1 && only?.from === previous.verdict.level && only.to === whole;
   // Emit degradations before recoveries, so that a consumer never sees an all-healthy state between them.
   const worseFirst = [...changed.filter(({ to }) => to !== 'ok'), ...changed.filter(({ to }) => to === 'ok')];
   return [
@@ -49,7 +46,7 @@ export function verdictDifferences(previous: Report, next: Report, was: KnownLev
       ...(is[part] === undefined ? componentRemoved(part) : componentChange(next, part, from, to)),
       ...(same ? { whole, implies: [{ topic: 'verdict', value: whole }] } : {}),
     })),
-    ...(moved && !same ? [stackChange(previous, next, new Set(changed.map(({ part }) => part)))] : []),
+    ...(hasStackChanged && !same ? [stackChange(previous, next, new Set(changed.map(({ part }) => part)))] : []),
   ];
 }
 
@@ -60,11 +57,11 @@ const isStaleReport = ({ verdict, engine }: Report): boolean =>
 function levelsOf(report: Report): KnownLevels {
   const reported = (part: StackComponent) =>
     worstLevelOf(report.verdict.reasons.filter(({ system }) => system === part));
-  const judged = systemNames.flatMap((system) => {
+  const systemLevels = systemNames.flatMap((system) => {
     const own = clustersIn(report, system).map(({ report: { verdict } }) => ({ level: verdict }));
     return own.length === 0 ? [] : [[system, worstLevelOf(own)] as const];
   });
-  return { engine: reported('engine'), containers: reported('containers'), ...Object.fromEntries(judged) };
+  return { engine: reported('engine'), containers: reported('containers'), ...Object.fromEntries(systemLevels) };
 }
 
 function componentChange({ verdict }: Report, part: StackComponent, from: Level, to: Level): Difference {

@@ -34,10 +34,8 @@ export function accessForPeer(
     return listener.host === host || (own.has(host) && own.has(listener.host));
   });
   if (byPort !== undefined || own.has(host)) return byPort;
-  const member = memberAt(
-    accessList.map((access) => access.member),
-    peer,
-  );
+  const members = accessList.map((access) => access.member);
+  const member = memberAt(members, peer);
   return accessList.find((access) => access.member === member);
 }
 
@@ -50,7 +48,7 @@ const slackMs = 20;
 /**
  * Maps the IDs of sessions from this machine to one member to the programs that opened them. Docker proxies a published
  * port over a new connection, which hides the source port. Such a session is matched to a program that is older than it
- * and has an unmatched connection. `askedS` is the machine's uptime when the sessions were queried.
+ * and has an unmatched connection. `queriedAtUptimeS` is the machine's uptime at the time of the query.
  */
 export function programsBySession(
   sessions: readonly Session[],
@@ -58,13 +56,15 @@ export function programsBySession(
   queriedAtUptimeS: number,
 ): ReadonlyMap<string, string> {
   const names = new Map<string, string>();
-  const left = new Map(sockets.filter(({ established }) => established).map(({ port, program }) => [port, program]));
+  const unmatched = new Map(
+    sockets.filter(({ established }) => established).map(({ port, program }) => [port, program]),
+  );
   for (const { id, port } of sessions) {
-    const program = left.get(port ?? 0);
+    const program = unmatched.get(port ?? 0);
     if (program !== undefined) names.set(id, program.name);
-    left.delete(port ?? 0);
+    unmatched.delete(port ?? 0);
   }
-  const programs = [...Map.groupBy(left.values(), ({ name }) => name).values()].flatMap(([first, ...more]) =>
+  const programs = [...Map.groupBy(unmatched.values(), ({ name }) => name).values()].flatMap(([first, ...more]) =>
     first === undefined
       ? []
       : [{ name: first.name, ageMs: (queriedAtUptimeS - first.startedS) * 1_000, connections: 1 + more.length }],

@@ -20,13 +20,11 @@ const maxServers = 50;
  * A connection that lasts milliseconds is closed before a search of all processes finds its owner. With `catchesBrief`,
  * the sockets of the likely owners (programs that listen on a port) are read just before and after the kernel's table.
  */
-export function createLocalProgramFinder({
-  catchesBrief = false,
-} = {}): (isRelevantPeer: (peer: string) => boolean) => Promise<readonly ProgramSocket[]> {
+export function createLocalProgramFinder({ catchesBrief = false } = {}) {
   /** Socket owners cached by inode, so that processes are searched once per connection. null: not a client's socket. */
   let owners = new Map<string, Owner | null>();
   let servers: readonly Owner[] = [];
-  return async (isRelevantPeer) => {
+  return async (isRelevantPeer: (peer: string) => boolean): Promise<readonly ProgramSocket[]> => {
     const user = process.geteuid?.();
     const isVisible = (uid: number): boolean => user === 0 || uid === user;
     const before = servers.flatMap(socketsHeldBy);

@@ -4,7 +4,6 @@ import { displayName } from '../../base/replicas.ts';
 import type { SystemName as Name } from '../../base/topology.ts';
 import type { Access, ContainerDetails, Engine } from '../../engine/types.ts';
 import type { Snapshot, StrandedClient } from '../../stack/snapshot.ts';
-import type { MemberLog } from '../../systems/kit/sessions.ts';
 import type { System } from '../../systems/system.ts';
 import { systems } from '../../systems/systems.ts';
 import { accessForPeer, containersByAddress, ownAddresses, programsBySession } from './names.ts';
@@ -25,8 +24,10 @@ export type ClientLookupContext = {
   readonly access: readonly Access[];
 };
 
+type StrandedClients = readonly StrandedClient[];
+
 export type LocatedClients = {
-  readonly stranded: readonly StrandedClient[];
+  readonly stranded: StrandedClients;
   /** The clients that are connected to the new leader. */
   readonly following: readonly Pick<StrandedClient, 'client' | 'system' | 'leader'>[];
 };
@@ -46,10 +47,8 @@ export function createStrandedClientFinder() {
   const programs = createLocalProgramFinder({ catchesBrief: true });
 
   /** Lists the stack's non-member containers and the local programs, each with its peer addresses. */
-  async function clientsOf(
-    { engine, snapshot, details }: ClientLookupContext,
-    isRelevantPeer: (peer: string) => boolean,
-  ) {
+  async function clientsOf(context: ClientLookupContext, isRelevantPeer: (peer: string) => boolean) {
+    const { engine, snapshot, details } = context;
     const clientContainers = snapshot.containers.flatMap((clientContainer) => {
       const { id, role, network } = clientContainer;
       const pid = details.find(({ container }) => container.id === id)?.pid ?? null;
@@ -58,90 +57,84 @@ export function createStrandedClientFinder() {
         (role === null || role === 'backend') && pid !== null && !/^(host$|container:)/.test(network ?? '');
       return isClient ? [{ id, pid, client: displayName(clientContainer) }] : [];
     });
-    const inside = await Promise.all(
+    const inContainers = await Promise.all(
       clientContainers.map(async (clientContainer) => ({
         client: clientContainer.client,
         peers: await engine.peers(clientContainer).catch(fallbackOnStackError([])),
       })),
     );
-    const here = Map.groupBy(await programs(isRelevantPeer), ({ program }) => program.name);
-    return [...inside, ...[...here].map(([client, of]) => ({ client, peers: of.map(({ peer }) => peer) }))];
+    const local = Map.groupBy(await programs(isRelevantPeer), ({ program }) => program.name);
+    return [...inContainers, ...[...local].map(([client, of]) => ({ client, peers: of.map(({ peer }) => peer) }))];
   }
 
   function memberOf({ system, member }: StrandedClient, { engine, snapshot, access }: ClientLookupContext) {
-    const way = access.find((one) => one.member.system === system && one.member.name === member);
-    const log: MemberLog = {
-      engine,
-      id: snapshot.containers.find(({ name }) => name === way?.member.container)?.id ?? '',
-    };
+    const connection = access.find((one) => one.member.system === system && one.member.name === member);
+    const id = snapshot.containers.find(({ name }) => name === connection?.member.container)?.id ?? '';
     const { clients }: System = systems[system as Name];
-    return { way, log, clients };
+    return { connection, log: { engine, id }, clients };
   }
 
   /**
    * Finds clients that are connected to a former leader but not to the current one, because their pool keeps stale
    * connections or they know no other address. A client that has found the new leader may still read from the old one.
    */
-  async function locate(moved: readonly LeaderChange[], context: ClientLookupContext): Promise<LocatedClients> {
+  async function locate(changes: readonly LeaderChange[], context: ClientLookupContext): Promise<LocatedClients> {
     const own = ownAddresses();
     const memberNameAt = ({ system, ways }: LeaderChange, peer: string): string | undefined => {
-      const among = (all: readonly Access[]) =>
-        accessForPeer(
-          all.filter(({ member }) => member.system === system),
-          peer,
-          own,
-        );
+      const inSystem = ({ member }: Access) => member.system === system;
+      const among = (all: readonly Access[]) => accessForPeer(all.filter(inSystem), peer, own);
       return (among(context.access) ?? among(ways))?.member.name;
     };
-    const clients = await clientsOf(context, (peer) => moved.some((move) => memberNameAt(move, peer) !== undefined));
-    const stranded = moved.flatMap((move) => {
+    const clients = await clientsOf(context, (peer) =>
+      changes.some((change) => memberNameAt(change, peer) !== undefined),
+    );
+    const stranded = changes.flatMap((change) => {
       // Containers of one service share a name, but each is checked separately.
       const held = clients.flatMap(({ client, peers }) => {
-        const members = peers.map((peer) => memberNameAt(move, peer));
-        return members.includes(move.to) ? [] : members.filter((name) => name === move.from).map(() => client);
+        const members = peers.map((peer) => memberNameAt(change, peer));
+        return members.includes(change.to) ? [] : members.filter((name) => name === change.from).map(() => client);
       });
       return [...Map.groupBy(held.sort(), String)].map(([client, { length }]) => {
-        return { client, system: move.system, connections: length, member: move.from, leader: move.to };
+        return { client, system: change.system, connections: length, member: change.from, leader: change.to };
       });
     });
-    const following = moved.flatMap((move) =>
+    const following = changes.flatMap((change) =>
       clients
-        .filter(({ peers }) => peers.some((peer) => memberNameAt(move, peer) === move.to))
-        .map(({ client }) => ({ client, system: move.system, leader: move.to })),
+        .filter(({ peers }) => peers.some((peer) => memberNameAt(change, peer) === change.to))
+        .map(({ client }) => ({ client, system: change.system, leader: change.to })),
     );
     return { stranded, following };
   }
 
   return {
     locate,
-    stranded: async (moved: readonly LeaderChange[], context: ClientLookupContext) =>
-      (await locate(moved, context)).stranded,
+    stranded: async (changes: readonly LeaderChange[], context: ClientLookupContext) =>
+      (await locate(changes, context)).stranded,
 
     /** Returns the stranded clients, with `writes` set on those that try to write to the former leader. */
-    async withWrites(
-      stranded: readonly StrandedClient[],
-      context: ClientLookupContext,
-    ): Promise<readonly StrandedClient[]> {
+    async withWrites(stranded: StrandedClients, context: ClientLookupContext): Promise<StrandedClients> {
       const own = ownAddresses();
       const byAddress = containersByAddress(context.details);
       const writersAt = async (one: StrandedClient): Promise<readonly (string | undefined)[]> => {
-        const { way, log, clients } = memberOf(one, context);
+        const { connection, log, clients } = memberOf(one, context);
         const { sessions, writing } = (await clients?.()) ?? {};
-        if (way === undefined || sessions === undefined || writing === undefined) return [];
-        const probe = sessions(way, timeoutMs);
+        if (connection === undefined || sessions === undefined || writing === undefined) return [];
+        const probe = sessions(connection, timeoutMs);
         const all = await probe.ask().finally(() => probe.close());
         const queriedAtUptimeS = uptime();
-        const here = all.filter(({ address }) => own.has(address ?? ''));
+        const local = all.filter(({ address }) => own.has(address ?? ''));
         const sockets =
-          here.length === 0 ? [] : await programs((peer) => accessForPeer([way], peer, own) !== undefined);
-        const names = programsBySession(here, sockets, queriedAtUptimeS);
-        return (await writing(all, way, log)).map(({ id, address }) => byAddress.get(address ?? '') ?? names.get(id));
+          local.length === 0 ? [] : await programs((peer) => accessForPeer([connection], peer, own) !== undefined);
+        const names = programsBySession(local, sockets, queriedAtUptimeS);
+        return (await writing(all, connection, log)).map(
+          ({ id, address }) => byAddress.get(address ?? '') ?? names.get(id),
+        );
       };
       const byMember = [...Map.groupBy(stranded, ({ system, member }) => `${system} ${member}`).values()];
-      const each = byMember.map(async (of): Promise<readonly StrandedClient[]> => {
-        const open = of.find(({ writes }) => writes === undefined);
+      const each = byMember.map(async (of): Promise<StrandedClients> => {
+        const unchecked = of.find(({ writes }) => writes === undefined);
         const writers =
-          open === undefined ? [] : await writersAt(open).catch(fallbackOnStackError<readonly string[]>([]));
+          unchecked === undefined ? [] : await writersAt(unchecked).catch(fallbackOnStackError<readonly string[]>([]));
         return of.map((one) => (writers.includes(one.client) ? { ...one, writes: true } : one));
       });
       return (await Promise.all(each)).flat();

@@ -9,7 +9,6 @@ import type { openProbe, ProbeKind } from '../probes.ts';
 import { createPoller, type Poller } from './poller.ts';
 import type { TunnelProblemCheck } from './tunnel-problem.ts';
 
-/** Opens a system's probe for one member. */
 export type OpenMemberProbe = typeof openProbe;
 
 /** One poller per query. The first query is named after the system. */
@@ -25,6 +24,7 @@ export function createMemberPollers(
 ) {
   const entries = new Map<string, Entry>();
   const idOf = (member: Member): string => `${member.system}:${member.name}`;
+  const allPollers = () => [...entries.values()].flatMap(({ pollers }) => [...pollers.values()]);
 
   function open(access: Access, before: Entry | undefined): Entry {
     const questions = probeKeysOf(access.member.system);
@@ -79,9 +79,8 @@ export function createMemberPollers(
       const polls: Promise<void>[] = [];
       for (const { access, pollers } of entries.values()) {
         if (access.member.container !== '' && !running(access.member.container)) continue;
-        for (const poller of pollers.values()) {
+        for (const poller of pollers.values())
           polls.push(poller.poll().then((done) => (done ? answered() : undefined)));
-        }
       }
       await Promise.all(polls);
     },
@@ -100,8 +99,7 @@ export function createMemberPollers(
         const present = member.container === '' || isContainerUp(containers.get(member.container));
         const readings = probeKeysOf(system).map(({ question, key }): [string, Reading<unknown>] => {
           const poller = entry?.pollers.get(question);
-          const reading = poller === undefined ? neverRead : toReading(poller.attempts, at, intervalMs, present);
-          return [key, reading];
+          return [key, poller === undefined ? neverRead : toReading(poller.attempts, at, intervalMs, present)];
         });
         return {
           name: member.name,
@@ -116,11 +114,7 @@ export function createMemberPollers(
     },
     /** Whether any member's first poll is still pending. On a remote stack it can take longer than the poll interval. */
     isAnyUnheard: (): boolean =>
-      [...entries.values()].some(({ pollers }) =>
-        [...pollers.values()].some(
-          ({ attempts, asking }) => asking && attempts.at === null && attempts.problem === null,
-        ),
-      ),
+      allPollers().some(({ attempts, asking }) => asking && attempts.at === null && attempts.problem === null),
     /** Whether a member behind a tunnel has not responded, which may mean that the tunnel is down. */
     isTunnelSilent: (): boolean =>
       [...entries.values()].some(
@@ -130,9 +124,7 @@ export function createMemberPollers(
       ),
     /** Returns when the next reading changes status purely through age, in epoch ms; null: never. */
     nextChange(at: number, intervalMs: number): number | null {
-      const changes = [...entries.values()]
-        .flatMap(({ pollers }) => [...pollers.values()])
-        .flatMap((poller) => nextStatusChangeAt(poller.attempts, at, intervalMs) ?? []);
+      const changes = allPollers().flatMap((poller) => nextStatusChangeAt(poller.attempts, at, intervalMs) ?? []);
       return changes.length === 0 ? null : Math.min(...changes);
     },
     close(): void {

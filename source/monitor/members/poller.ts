@@ -16,9 +16,8 @@ const noAttempts = { value: null, at: null, tookMs: null, problem: null };
 
 /**
  * @param open opens the probe on first use, and again after it has failed to open
- * @param now returns the current time in epoch ms
  * @param before the member's results from a previous connection
- * @param cutOff returns the problem if our own tunnel is down, in which case a failure is not the member's
+ * @param tunnelProblem returns the problem if our own tunnel is down, in which case a failure is not the member's
  */
 export function createPoller<T>(
   open: () => Promise<Probe<T>>,

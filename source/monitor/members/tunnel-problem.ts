@@ -6,10 +6,10 @@ import type { EngineView } from '../../stack/snapshot.ts';
 /** Returns a problem if our own tunnel to a member is down, so that its errors are not blamed on the member; else null. */
 export type TunnelProblemCheck = (access: Access) => Problem | null;
 
+type GetState = () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> };
+
 export const createTunnelProblemCheck =
-  (
-    getState: () => { readonly view: EngineView | undefined; readonly containers: ReadonlyMap<string, Container> },
-  ): TunnelProblemCheck =>
+  (getState: GetState): TunnelProblemCheck =>
   ({ endpoint, member }) => {
     if (!isTunnel(endpoint?.via)) return null;
     const { view, containers } = getState();

@@ -2,27 +2,17 @@ import { deflate, inflateSync } from 'node:zlib';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import { createSnapshotDecoder, createSnapshotEncoder, type SnapshotFrame } from './snapshot-codec.ts';
 
-/** A sequence of snapshots, each stored as a delta from the previous one. */
-export type SnapshotGroup = {
-  /** The snapshot times in epoch ms, ascending. */
-  readonly times: readonly number[];
-  add(snapshot: Snapshot): void;
-  /** Discards the snapshots taken after `at` and closes the group. */
-  cut(at: number): void;
-  /** Closes the group to further additions and compresses it off the main thread. */
-  close(): void;
-  /** Returns a reader that caches decoded snapshots. Consecutive snapshots share the objects that did not change. */
-  open(): (index: number) => Snapshot;
-  bytes(): number;
-};
+export type SnapshotGroup = ReturnType<typeof createSnapshotGroup>;
 
-export function createSnapshotGroup(): SnapshotGroup {
+/** Stores a sequence of snapshots, each as a delta from the previous one. */
+export function createSnapshotGroup() {
   let times: number[] = [];
   let ends: number[] = [];
   let length = 0;
   let encoder: ReturnType<typeof createSnapshotEncoder> | null = createSnapshotEncoder(Number.POSITIVE_INFINITY);
   let content: { frames: Uint8Array[] } | { packed: Buffer } = { frames: [] };
 
+  /** Closes the group to further additions and compresses it off the main thread. */
   function close(): void {
     if (encoder === null || !('frames' in content)) return;
     encoder = null;
@@ -40,10 +30,11 @@ export function createSnapshotGroup(): SnapshotGroup {
   }
 
   return {
-    get times() {
+    /** The snapshot times in epoch ms, ascending. */
+    get times(): readonly number[] {
       return times;
     },
-    add(snapshot) {
+    add(snapshot: Snapshot): void {
       if (encoder === null || !('frames' in content)) return;
       const { bytes } = encoder.encode(snapshot, times.length === 0);
       // Copy the frame, because it may be a view of a larger buffer.
@@ -52,13 +43,15 @@ export function createSnapshotGroup(): SnapshotGroup {
       ends.push(length);
       times.push(snapshot.at);
     },
-    cut(at) {
+    /** Discards the snapshots taken after `at` and closes the group. */
+    cut(at: number): void {
       close();
       times = times.filter((time) => time <= at);
       ends = ends.slice(0, times.length);
     },
     close,
-    open() {
+    /** Returns a reader that caches decoded snapshots. Consecutive snapshots share the objects that did not change. */
+    open(): (index: number) => Snapshot {
       const decoder = createSnapshotDecoder();
       const decoded: Snapshot[] = [];
       let all = whole();

@@ -24,7 +24,6 @@ type RetentionTier = (typeof retentionTiers)[number];
  */
 export function createSnapshotHistory(): SnapshotHistory & {
   keep(snapshot: Snapshot, report: Report): void;
-  /** Returns the memory used. */
   bytes(): number;
 } {
   const tierStores = retentionTiers.map(createTierStore);
@@ -58,11 +57,8 @@ export function createSnapshotHistory(): SnapshotHistory & {
     },
     snapshotAt(at) {
       const found = tierStores.map((tier) => tier.before(at, true)).filter((location) => location !== null);
-      const best = found.reduce<SnapshotLocation | null>(
-        (best, location) => (best !== null && best.at >= location.at ? best : location),
-        null,
-      );
-      if (best === null) return null;
+      const [best] = found.sort((a, b) => b.at - a.at);
+      if (best === undefined) return null;
       if (opened?.group !== best.group) opened = { group: best.group, snapshot: best.group.open() };
       return opened.snapshot(best.index);
     },

@@ -3,7 +3,7 @@ import type { StackEvent } from '../../base/events.ts';
 import { report as assess } from '../../stack/assess.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
 import { createStore } from '../store.ts';
-import { adjacentTime, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
+import { adjacentTime, countUntil, eventObservedAt, firstSnapshotTimeFrom, isSnapshotGap } from '../time-steps.ts';
 import type { MetricHistory, SnapshotHistory, StackView, TimeTravel } from '../types.ts';
 
 export type PlayerOptions = {
@@ -58,7 +58,6 @@ export function createPlayer(options: PlayerOptions): Player {
     return since === null ? from : clamped(from + (clock.now() - since) * speed);
   }
 
-  /** Seeks to a time, then plays or pauses. */
   function seek(to: number, shouldPlay: boolean): void {
     attempt(() => {
       cancel();
@@ -74,12 +73,10 @@ export function createPlayer(options: PlayerOptions): Player {
   function wait(next: number): void {
     const due = (next - from) / speed;
     const shown = store.get()?.snapshot;
-    if (shown !== undefined && isSnapshotGap(shown, next)) {
-      cancel = clock.after(Math.max(frameMs, Math.min(gapMs, due)), () => seek(next, true));
-      return;
-    }
+    const isGap = shown !== undefined && isSnapshotGap(shown, next);
+    const delayMs = Math.max(frameMs, isGap ? Math.min(gapMs, due) : due);
     // A timer may fire slightly early.
-    cancel = clock.after(Math.max(frameMs, due), () => seek(Math.max(at(), next), true));
+    cancel = clock.after(delayMs, () => seek(isGap ? next : Math.max(at(), next), true));
   }
 
   /** Runs a seek. If the recording cannot be read, pauses on the last displayed frame and reports the error. */
@@ -93,7 +90,7 @@ export function createPlayer(options: PlayerOptions): Player {
       from = shown;
       since = null;
       trouble = { text: toProblem(error).message };
-      showAgain();
+      republish();
     }
   }
 
@@ -102,10 +99,10 @@ export function createPlayer(options: PlayerOptions): Player {
     if (snapshot === null) return;
     const shown = store.get();
     const report = shown?.snapshot === snapshot ? shown.report : assess(snapshot);
-    store.publish({ snapshot, report, ...log.until(from), history: historyAt(from, showAgain) } satisfies StackView);
+    store.publish({ snapshot, report, ...log.until(from), history: historyAt(from, republish) } satisfies StackView);
   }
 
-  function showAgain(): void {
+  function republish(): void {
     const shown = store.get();
     if (shown !== null) store.publish({ ...shown });
   }
@@ -154,15 +151,16 @@ const clampSpeed = (speed: number): number => Math.min(Math.max(speed, minPlayba
 /** Provides the events of a recording that were known at a given time, and the incidents derived from them. */
 function createPlayedLog(recorded: readonly StackEvent[]) {
   /** Observation times, made non-decreasing so that a clock that was set back does not reorder the events. */
-  const moments = recorded.map(eventObservedAt);
-  for (const [index, moment] of moments.entries()) moments[index] = Math.max(moment, moments[index - 1] ?? 0);
+  const observedTimes = recorded.map(eventObservedAt);
+  for (const [index, time] of observedTimes.entries())
+    observedTimes[index] = Math.max(time, observedTimes[index - 1] ?? 0);
   let known = 0;
   let events: readonly StackEvent[] = [];
   let incidents: readonly Incident[] = [];
-  let whole: readonly Incident[] | null = null;
+  let allIncidents: readonly Incident[] | null = null;
   return {
     until(at: number): { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] } {
-      const count = countUntil(moments, at);
+      const count = countUntil(observedTimes, at, Number);
       if (count !== known) {
         if (count < known) incidents = [];
         incidents = incidentsOf(recorded.slice(0, count), { after: incidents, from: count < known ? 0 : known });
@@ -172,20 +170,8 @@ function createPlayedLog(recorded: readonly StackEvent[]) {
       return { events, incidents };
     },
     all(): { readonly events: readonly StackEvent[]; readonly incidents: readonly Incident[] } {
-      whole ??= incidentsOf(recorded);
-      return { events: recorded, incidents: whole };
+      allIncidents ??= incidentsOf(recorded);
+      return { events: recorded, incidents: allIncidents };
     },
   };
-}
-
-/** Counts the times in an ascending list that are at or before `at`. */
-function countUntil(moments: readonly number[], at: number): number {
-  let low = 0;
-  let high = moments.length;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((moments[middle] ?? at) <= at) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

@@ -8,15 +8,6 @@ const [closeFile, statFile, writeFile] = [promisify(close), promisify(stat), pro
 const maxBacklogBytes = 16 * 2 ** 20;
 const checkIntervalMs = 1_000;
 
-export type RecorderFile = {
-  /** Number of bytes appended so far. */
-  readonly bytes: number;
-  /** Appends whole records, so only a machine crash can leave a partial one. The data is synced to disk within a second. */
-  append(bytes: Uint8Array): void;
-  /** Resolves when all data is on disk or the failure has been reported. Every call returns the same promise. */
-  close(): Promise<void>;
-};
-
 /**
  * Creates a file that only its owner can read, and appends to it one write at a time. If the disk fills up or the file
  * is removed, `failed` is called once and nothing more is written.
@@ -26,7 +17,7 @@ export function createRecorderFile(
   path: string,
   failed: (error: StackError) => void,
   syncFile: (descriptor: number) => Promise<void> = promisify(fdatasync),
-): RecorderFile {
+) {
   const descriptor = createExclusiveFile(path);
   const { ino } = fstatSync(descriptor);
   let waiting: Uint8Array[] = [];
@@ -77,11 +68,7 @@ export function createRecorderFile(
   /** Syncs to disk, so that a power failure loses at most the last second. Takes about 2 ms, longer on a slow disk. */
   async function sync(): Promise<void> {
     unsynced = false;
-    try {
-      await syncFile(descriptor);
-    } catch (error) {
-      fail(describeFileError(error), error);
-    }
+    await syncFile(descriptor).catch((error: unknown) => fail(describeFileError(error), error));
     syncing = null;
   }
 
@@ -95,10 +82,12 @@ export function createRecorderFile(
   }
 
   return {
+    /** Number of bytes appended so far. */
     get bytes() {
       return bytes;
     },
-    append(more) {
+    /** Appends whole records, so only a machine crash can leave a partial one. They are synced to disk within a second. */
+    append(more: Uint8Array): void {
       if (ended) return;
       bytes += more.length;
       waitingBytes += more.length;
@@ -106,7 +95,8 @@ export function createRecorderFile(
       if (waitingBytes > maxBacklogBytes) fail('writes to the disk have stalled');
       writing ??= drain();
     },
-    close() {
+    /** Resolves when all data is on disk or the failure has been reported. */
+    close(): Promise<void> {
       closing ??= finish();
       return closing;
     },

@@ -7,7 +7,6 @@ import { minuteMs } from './recording-metrics.ts';
 import { compressJson, createFrameCompressor } from './recording-pack.ts';
 import { createSnapshotEncoder } from './snapshot-codec.ts';
 
-/** The metadata stored in a recording. */
 export type RecordingMeta = {
   /** The version of paws-top that wrote the recording. */
   readonly version: string;
@@ -21,12 +20,10 @@ export type RecordingMeta = {
 export type RecorderOptions = {
   readonly path: string;
   readonly store: MonitorStore;
-  /** Returns the current time in epoch ms. */
   readonly now: () => number;
-  /** The version of paws-top. */
   readonly version: string;
   /** Subscribes to the reports of drills that finish while recording; `close` emits the last ones. Omit to record none. */
-  readonly drillReports?: (tell: (report: unknown) => void) => { close(): Promise<void> };
+  readonly drillReports?: (emit: (report: unknown) => void) => { close(): Promise<void> };
   /** Called if recording fails, e.g. because the disk is full or the file was removed. `stop` is then unnecessary. */
   readonly onEnd: (error: StackError) => void;
 };

@@ -61,7 +61,7 @@ export type RecordingFile = {
   close(): void;
 };
 
-/** @throws StackError with a one-line hint if the file is missing, is not a recording, or has a newer format version */
+/** @throws StackError if the file is missing, is not a recording, or has a newer format version */
 export function openRecordingFile(path: string): RecordingFile {
   const descriptor = openRegularFile(path);
   try {
@@ -151,12 +151,7 @@ function recordAt(read: Read, offset: number, size: number): FoundRecord | null 
   return { kind, at, offset: offset + headerBytes, length };
 }
 
-function scan(
-  read: Read,
-  size: number,
-  found: (record: FoundRecord, payload: Buffer) => void,
-  damaged: (damage: CorruptRange) => void,
-): void {
+function scan(read: Read, size: number, ...[found, damaged]: Parameters<RecordingFile['scan']>): void {
   let offset = recordingHeaderLine.length;
   let badFrom: number | null = null;
   while (offset < size) {

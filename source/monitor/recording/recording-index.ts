@@ -45,7 +45,7 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
   let last = 0;
   const clock = createRecordedClock((from, to, laterMs) => notes.push(describeClockSetBack(from, to, laterMs)));
 
-  const endOfLoss = (until: string): void => {
+  const endLoss = (until: string): void => {
     if (lost !== null) notes.push(describeCorruption(lost, last, until));
     lost = null;
   };
@@ -53,12 +53,12 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
     ({ kind, at, offset, length }, payload) => {
       if (kind === recordKinds.key || kind === recordKinds.delta) {
         const key = kind === recordKinds.key;
-        const shown = clock.reach(at);
-        if (key) endOfLoss(iso(shown));
+        const playbackAt = clock.reach(at);
+        if (key) endLoss(iso(playbackAt));
         if (lost !== null) lost.snapshots += 1;
         else if (key || places.length > 0) {
-          last = shown;
-          places.push({ at: shown, shiftMs: clock.shiftMs, key, offset, length });
+          last = playbackAt;
+          places.push({ at: playbackAt, shiftMs: clock.shiftMs, key, offset, length });
         }
       } else if (kind === recordKinds.meta) {
         meta = JSON.parse(payload.toString('utf8')) as RecordingMeta;
@@ -76,7 +76,7 @@ export function indexRecording(file: RecordingFile): RecordingIndex {
       else lost = { bytes: damage.bytes + (lost?.bytes ?? 0), snapshots: lost?.snapshots ?? 0 };
     },
   );
-  endOfLoss('the end');
+  endLoss('the end');
   return { meta, places, events, drills, figures, notes };
 }
 

@@ -1,3 +1,4 @@
+import { meanOfSlots } from '../history-rings.ts';
 import { computePerSecondMetrics, estimateMinuteMetrics, type MinuteMetrics, minuteMs } from './recording-metrics.ts';
 import type { RecordedPast } from './recording-past.ts';
 
@@ -14,7 +15,6 @@ export type RecordedMetrics = {
   readonly past: RecordedPast;
   /** Returns the metrics recorded for a minute, or null if there are none. @throws StackError if they cannot be read */
   readonly recorded: (minute: number) => MinuteMetrics | null;
-  /** The poll interval of the recording. */
   readonly intervalMs: number;
 };
 
@@ -86,13 +86,5 @@ const meansOf = (figures: MinuteMetrics): MinuteMetrics =>
 
 function meanOf(values: readonly (number | null)[], second: number, seconds: number): number {
   const each = 60 / values.length;
-  let sum = 0;
-  let count = 0;
-  for (let at = Math.floor(second / each); at < (second + seconds) / each; at += 1) {
-    const value = values[at] ?? null;
-    if (value === null) continue;
-    sum += value;
-    count += 1;
-  }
-  return sum / count;
+  return meanOfSlots(Math.floor(second / each), (second + seconds) / each, (at) => values[at] ?? Number.NaN);
 }

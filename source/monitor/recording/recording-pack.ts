@@ -21,7 +21,6 @@ function createWindow() {
   };
 }
 
-/** Returns a function that compresses consecutive frames. */
 export function createFrameCompressor(): (frame: SnapshotFrame) => Buffer {
   const window = createWindow();
   return (frame) => {

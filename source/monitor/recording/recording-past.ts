@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
+import { countUntil } from '../time-steps.ts';
 import type { SnapshotHistory } from '../types.ts';
 import { shiftSnapshotTimes } from './recording-clock.ts';
 import type { RecordingFile } from './recording-file.ts';
@@ -22,16 +23,7 @@ export function createRecordedPast(file: RecordingFile, indexEntries: readonly S
   const minutes = new Map<number, (nth: number) => Snapshot>();
   const [first, last] = [indexEntries[0], indexEntries.at(-1)];
 
-  /** Counts the snapshots at or before `at`. */
-  function countUntil(at: number): number {
-    let [low, high] = [0, indexEntries.length];
-    while (low < high) {
-      const middle = (low + high) >> 1;
-      if ((indexEntries[middle]?.at ?? at) <= at) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
+  const countAt = (at: number): number => countUntil(indexEntries, at, (entry) => entry.at);
 
   function minuteFrom(key: number): (nth: number) => Snapshot {
     const minute = minutes.get(key) ?? openMinute(file, indexEntries, key);
@@ -51,37 +43,28 @@ export function createRecordedPast(file: RecordingFile, indexEntries: readonly S
   return {
     range: first === undefined || last === undefined ? null : { from: first.at, to: last.at },
     snapshotAt(at) {
-      const count = countUntil(at);
+      const count = countAt(at);
       return count === 0 ? null : nth(count - 1);
     },
     beside(at, by) {
-      if (by === 1) return indexEntries[countUntil(at)]?.at ?? null;
-      let index = countUntil(at) - 1;
+      if (by === 1) return indexEntries[countAt(at)]?.at ?? null;
+      let index = countAt(at) - 1;
       while (indexEntries[index]?.at === at) index -= 1;
       return indexEntries[index]?.at ?? null;
     },
     *between(from, to) {
-      for (let index = countUntil(from); index < countUntil(to); index++) yield nth(index);
+      for (let index = countAt(from); index < countAt(to); index++) yield nth(index);
     },
-    keysBetween: (from, to) =>
-      indexEntries
-        .slice(countUntil(from), countUntil(to))
-        .filter(({ key }) => key)
-        .map(({ at }) => at),
+    keysBetween: (from, to) => indexEntries.slice(countAt(from), countAt(to)).flatMap(({ key, at }) => (key ? at : [])),
   };
 }
 
 /** Returns a function that decodes the nth snapshot after the keyframe at index `first`. */
-function openMinute(
-  file: RecordingFile,
-  indexEntries: readonly SnapshotIndexEntry[],
-  first: number,
-): (nth: number) => Snapshot {
-  /** The decoded snapshots, shifted to playback time. */
+function openMinute(file: RecordingFile, indexEntries: readonly SnapshotIndexEntry[], first: number) {
   const decoded: Snapshot[] = [];
   const unpack = createFrameDecompressor();
   const decoder = createSnapshotDecoder();
-  return (nth) => {
+  return (nth: number): Snapshot => {
     for (let index = decoded.length; index <= nth; index++) {
       const entry = indexEntries[first + index];
       if (entry === undefined) throw new Error('snapshot index out of range');

@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
-import type { StackEvent } from '../../base/events.ts';
+import type { EventCode, StackEvent } from '../../base/events.ts';
+import { isAnnouncement } from '../../stack/announced.ts';
 import { type Incident, incidentsOf } from '../../stack/incidents.ts';
 import type { SnapshotHistory } from '../types.ts';
 import type { RecordingMeta } from './recorder.ts';
@@ -15,11 +16,9 @@ export type OpenedRecording = {
   readonly past: SnapshotHistory;
   /** All events in the order they were logged, including those from before the first snapshot. */
   readonly events: readonly StackEvent[];
-  /** The incidents derived from all events. */
   readonly incidents: readonly Incident[];
   /** The raw reports of the drills that finished during the recording. */
   readonly drills: readonly unknown[];
-  /** Returns the metric history as of a given time. */
   readonly historyAt: RecordedHistory['at'];
   /** User-facing notes about data that could not be read. */
   readonly notes: readonly string[];
@@ -28,12 +27,12 @@ export type OpenedRecording = {
 
 /**
  * Opens a recording, even one that is still being written. If the recorder was killed, only its last record is lost.
- * @throws StackError with a one-line hint: `usage` if the file does not exist, `precondition` if it is not a recording,
- * has a newer format version, or is empty
+ * @throws StackError `usage` if the file cannot be read; `precondition` if it is empty or not a supported recording
  */
 export function openRecording(path: string): OpenedRecording {
   const file = openRecordingFile(path);
-  const { meta, places, events, drills, figures, notes } = indexRecording(file);
+  const { meta, places, events: recordedEvents, drills, figures, notes } = indexRecording(file);
+  const events = upgradeEvents(recordedEvents);
   if (places.length === 0) {
     file.close();
     throw new StackError('precondition.empty-recording', `${path} has no data: recording ended before the first poll`);
@@ -64,4 +63,34 @@ export function openRecording(path: string): OpenedRecording {
       file.close();
     },
   };
+}
+
+/** Adds `code` and `ends` to the events of version 0.1.0. There, an action's last event begins with its announcement. */
+function upgradeEvents(events: readonly StackEvent[]): readonly StackEvent[] {
+  const announcements: string[] = [];
+  return events.map((event) => {
+    if (event.code !== undefined) return event;
+    if (isAnnouncement(event)) announcements.push(event.text);
+    const mayEndAction = event.source === 'paws-top' && event.mark !== 'cause';
+    const ends = mayEndAction ? announcements.findLast((text) => event.text.startsWith(text)) : undefined;
+    return { ...event, code: legacyCodeOf(event), ...(ends === undefined ? {} : { ends }) };
+  });
+}
+
+function legacyCodeOf({ source, fact, text }: StackEvent): EventCode {
+  const { topic = '', value = null } = fact ?? {};
+  if (topic === 'verdict') return 'verdict.stack-changed';
+  if (source === 'docker') {
+    const [, kind, state] = /^(engine|host) (?:\S+ )?(lost|answers again)/.exec(text) ?? [];
+    if (kind !== undefined) return `${kind}.${state === 'lost' ? 'disconnected' : 'reconnected'}`;
+    if (/^\S+ (taken off its network|ran out of memory)$/.test(text))
+      return text.endsWith('memory') ? 'container.out-of-memory' : 'container.network-disconnected';
+    const change = /^\S+ (appeared|healthy|unhealthy|killed|failed|paused|started|stopped|re[a-z]+(ed|ing))( \(|$)/;
+    return `container.${change.exec(text)?.[1] ?? 'recorded'}`;
+  }
+  if (topic.startsWith('verdict.')) return value === null ? 'verdict.component-removed' : 'verdict.changed';
+  if (source === 'paws-top') return text.startsWith('watching ') ? 'monitor.started' : 'monitor.recorded';
+  if (/^\w+\.(leader|master)(@|$)/.test(topic)) return `${source}.leader-${value === null ? 'lost' : 'changed'}`;
+  if (/^\S+ does not answer/.test(text)) return `${source}.member-unresponsive`;
+  return /^\S+ answers( again)?$/.test(text) ? `${source}.member-responsive` : `${source}.recorded`;
 }

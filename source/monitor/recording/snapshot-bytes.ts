@@ -1,16 +1,8 @@
-/** Appends values to a growing byte buffer. */
-export type ByteWriter = {
-  byte(value: number): void;
-  /** Writes an integer from 0 to 2^53 in a variable-length encoding. */
-  varint(value: number): void;
-  /** Writes a signed integer. */
-  signed(value: number): void;
-  float(value: number): void;
-  text(value: string): void;
-  bytes(): Uint8Array;
-};
+export type ByteWriter = ReturnType<typeof createByteWriter>;
+export type ByteReader = ReturnType<typeof createByteReader>;
 
-export function createByteWriter(): ByteWriter {
+/** Appends values to a growing byte buffer. */
+export function createByteWriter() {
   let buffer = Buffer.allocUnsafe(1_024);
   let length = 0;
   const ensureCapacity = (more: number): void => {
@@ -19,6 +11,7 @@ export function createByteWriter(): ByteWriter {
     buffer.copy(larger, 0, 0, length);
     buffer = larger;
   };
+  /** Writes an integer from 0 to 2^53 in a variable-length encoding. */
   const varint = (value: number): void => {
     ensureCapacity(8);
     let rest = value;
@@ -29,37 +22,29 @@ export function createByteWriter(): ByteWriter {
     buffer[length++] = rest;
   };
   return {
-    byte(value) {
+    byte(value: number) {
       ensureCapacity(1);
       buffer[length++] = value;
     },
     varint,
     // Zigzag encoding as in Protocol Buffers, but with arithmetic, because shifts are limited to 32 bits.
-    signed: (value) => varint(value < 0 ? -2 * value - 1 : 2 * value),
-    float(value) {
+    signed: (value: number) => varint(value < 0 ? -2 * value - 1 : 2 * value),
+    float(value: number) {
       ensureCapacity(8);
       length = buffer.writeDoubleLE(value, length);
     },
-    text(value) {
+    text(value: string) {
       const size = Buffer.byteLength(value);
       varint(size);
       ensureCapacity(size);
       length += buffer.write(value, length);
     },
-    bytes: () => buffer.subarray(0, length),
+    bytes: (): Uint8Array => buffer.subarray(0, length),
   };
 }
 
-export type ByteReader = {
-  byte(): number;
-  varint(): number;
-  signed(): number;
-  float(): number;
-  text(): string;
-};
-
 /** Reads the output of a `ByteWriter`. @throws RangeError on reading past the end */
-export function createByteReader(bytes: Uint8Array): ByteReader {
+export function createByteReader(bytes: Uint8Array) {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let at = 0;
   const byte = (): number => buffer.readUInt8(at++);

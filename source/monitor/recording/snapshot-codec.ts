@@ -20,11 +20,10 @@ export function createSnapshotEncoder(keyEveryMs = 60_000) {
   let write = createValueWriter();
 
   return {
-    /** @param asKey forces a keyframe */
-    encode(snapshot: Snapshot, asKey = false): SnapshotFrame {
+    encode(snapshot: Snapshot, forceKeyframe = false): SnapshotFrame {
       const last = before;
       before = snapshot;
-      if (asKey || last === null || snapshot.at < last.at || snapshot.at - keyAt >= keyEveryMs) {
+      if (forceKeyframe || last === null || snapshot.at < last.at || snapshot.at - keyAt >= keyEveryMs) {
         keyAt = snapshot.at;
         write = createValueWriter();
         return { key: true, bytes: Buffer.from(JSON.stringify(snapshot)) };
@@ -38,12 +37,12 @@ export function createSnapshotEncoder(keyEveryMs = 60_000) {
 function encodeDelta(before: Snapshot, after: Snapshot, write: ReturnType<typeof createValueWriter>): Uint8Array {
   const changes = diffJson(before, after);
   const [head, values] = [createByteWriter(), createByteWriter()];
-  const passed = elapsedBetween(before.at, after.at);
-  head.signed(passed);
+  const elapsedMs = elapsedBetween(before.at, after.at);
+  head.signed(elapsedMs);
   head.varint(changes.length);
   let next = 0;
   for (const { place, before: was, after: is } of changes) {
-    head.varint((place - next) * kindCount + write(was, is, { passed }, values));
+    head.varint((place - next) * kindCount + write(was, is, elapsedMs, values));
     next = place + 1;
   }
   return Buffer.concat([head.bytes(), values.bytes()]);
@@ -76,13 +75,9 @@ export function createSnapshotDecoder() {
   };
 }
 
-function applyDelta(
-  before: SizedJsonTree,
-  bytes: Uint8Array,
-  read: ReturnType<typeof createValueReader>,
-): SizedJsonTree {
+function applyDelta(before: SizedJsonTree, bytes: Uint8Array, read: ReturnType<typeof createValueReader>) {
   const from = createByteReader(bytes);
-  const passed = from.signed();
+  const elapsedMs = from.signed();
   const places: number[] = [];
   const kinds: number[] = [];
   for (let left = from.varint(), next = 0; left > 0; left--) {
@@ -91,5 +86,5 @@ function applyDelta(
     places.push(next++);
     kinds.push(header % kindCount);
   }
-  return applyJsonChanges(before, places, (was, nth) => read(kinds[nth] ?? -1, was, { passed }, from));
+  return applyJsonChanges(before, places, (was, nth) => read(kinds[nth] ?? -1, was, elapsedMs, from));
 }

@@ -71,10 +71,7 @@ export function diffJson(before: unknown, after: unknown): readonly JsonChange[]
 type TreeShape = { readonly size: number; readonly parts: readonly TreeShape[] };
 const leaf: TreeShape = { size: 1, parts: [] };
 
-function shapeOf(value: Json): TreeShape {
-  if (!isTree(value)) return leaf;
-  return shapeWith(Object.values(value).map(shapeOf));
-}
+const shapeOf = (value: Json): TreeShape => (isTree(value) ? shapeWith(Object.values(value).map(shapeOf)) : leaf);
 
 const shapeWith = (parts: readonly TreeShape[]): TreeShape => ({
   size: parts.reduce((sum, { size }) => sum + size, 1),

@@ -31,12 +31,6 @@ const scales = [
   [kinds.thousandths, 1_000],
 ] as const;
 
-/** What both the encoder and the decoder know in addition to the previous value. */
-export type DeltaContext = {
-  /** Time since the previous snapshot, in ms. */
-  readonly passed: number;
-};
-
 /** Writes values as deltas. Returns each value's kind, which is stored apart from its bytes because it rarely changes. */
 export function createValueWriter() {
   const texts = new Map<string, number>();
@@ -53,11 +47,11 @@ export function createValueWriter() {
     return kinds.text;
   }
 
-  return (before: Json, value: Json, { passed }: DeltaContext, to: ByteWriter): number => {
+  return (before: Json, value: Json, elapsedMs: number, to: ByteWriter): number => {
     if (value === null) return kinds.null;
     if (typeof value === 'boolean') return value ? kinds.true : kinds.false;
     if (typeof value === 'string') return writeText(value, to);
-    if (typeof value === 'number') return writeNumber(typeof before === 'number' ? before : 0, value, passed, to);
+    if (typeof value === 'number') return writeNumber(typeof before === 'number' ? before : 0, value, elapsedMs, to);
     return writeJson(value, to);
   };
 }
@@ -67,11 +61,11 @@ function writeJson(value: Json, to: ByteWriter): number {
   return kinds.json;
 }
 
-function writeNumber(before: number, value: number, passed: number, to: ByteWriter): number {
+function writeNumber(before: number, value: number, elapsedMs: number, to: ByteWriter): number {
   if (Number.isSafeInteger(value)) {
     const difference = value - wholeOf(before);
-    if (value > minTimestamp && before > minTimestamp && fits(difference - passed)) {
-      to.signed(difference - passed);
+    if (value > minTimestamp && before > minTimestamp && fits(difference - elapsedMs)) {
+      to.signed(difference - elapsedMs);
       return kinds.moment;
     }
     if (fits(difference)) {
@@ -104,7 +98,7 @@ export function createValueReader() {
   const texts: string[] = [];
   const scaleOf = new Map<number, number>(scales);
 
-  return (kind: number, before: Json, { passed }: DeltaContext, from: ByteReader): Json => {
+  return (kind: number, before: Json, elapsedMs: number, from: ByteReader): Json => {
     const was = typeof before === 'number' ? before : 0;
     const scale = scaleOf.get(kind);
     // This never yields negative zero, which JSON does not preserve either.
@@ -114,7 +108,7 @@ export function createValueReader() {
     if (kind === kinds.false) return false;
     if (kind === kinds.whole) return wholeOf(was) + from.signed();
     if (kind === kinds.pages) return wholeOf(was) + pageBytes * from.signed();
-    if (kind === kinds.moment) return wholeOf(was) + from.signed() + passed;
+    if (kind === kinds.moment) return wholeOf(was) + from.signed() + elapsedMs;
     if (kind === kinds.float) return from.float();
     if (kind === kinds.json) return JSON.parse(from.text()) as Json;
     const text = kind === kinds.text ? from.text() : kind === kinds.known ? texts[from.varint()] : undefined;
