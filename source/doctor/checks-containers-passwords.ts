@@ -33,9 +33,9 @@ export function findDefaultPasswords({ container, env, argv }: ContainerDetails)
 }
 
 function describeWeakPassword(name: string, value = ''): string {
-  if (passwordlessSetting.test(`${name}=${value}`)) return `${name} lets in without a password`;
+  if (passwordlessSetting.test(`${name}=${value}`)) return `${name} allows logins without a password`;
   const isSecret = name.startsWith('--') || secretKey.test(name.toUpperCase());
-  return `${name} ${isSecret ? 'is' : 'lets in with'} a password that everybody tries first`;
+  return `${name} ${isSecret ? 'is' : 'contains'} a default or easily guessed password`;
 }
 
 function isWeakPassword(key: string, value: string): boolean {

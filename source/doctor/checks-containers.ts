@@ -9,14 +9,16 @@ import { findDefaultPasswords } from './checks-containers-passwords.ts';
 import type { DoctorFacts } from './facts-types.ts';
 
 const driftAdvice =
-  'If the file was changed, make them anew; if not, set the variables that the stack was started with.';
+  'If the compose file changed, recreate the containers; otherwise set the variables that the stack was started with.';
+const memoryAdvice =
+  'Raise the container’s memory limit in the compose file, or reduce its memory use (shared_buffers, maxmemory).';
 
 export const containerChecks: readonly Check[] = [
   {
     id: 'containers.ended',
     area: 'containers',
-    what: 'every container of the stack runs',
-    why: 'A member that does not run is one less that may be lost; after `docker kill` or `docker stop` the restart policy is off until it is started by hand.',
+    what: 'every container of the stack is running',
+    why: 'A stopped member reduces the cluster’s failure tolerance. After `docker kill` or `docker stop`, the restart policy stays off until the container is started manually.',
     mend: 'paws-top up',
     source: 'moby daemon/kill.go; docs.docker.com/engine/containers/start-containers-automatically',
     find: ({ containers, lastLines }) =>
@@ -26,29 +28,21 @@ export const containerChecks: readonly Check[] = [
     id: 'containers.paused',
     area: 'containers',
     what: 'no container is paused',
-    why: 'A paused member takes connections and never answers: clients hang until their own deadline.',
+    why: 'A paused member accepts connections but never answers, so its clients hang until they time out.',
     mend: 'docker unpause NAME',
-    source: 'moby issue 37809; tried',
+    source: 'moby issue 37809; verified by experiment',
     find: ({ containers }) =>
-      containers.flatMap(({ container: { name, state } }) =>
-        state !== 'paused'
-          ? []
-          : [
-              {
-                level: 'bad',
-                subject: name,
-                text: 'it is paused',
-                how: `docker inspect ${name}: State.Paused`,
-                mend: `docker unpause ${name}`,
-              },
-            ],
-      ),
+      containers.flatMap(({ container: { name, state } }) => {
+        if (state !== 'paused') return [];
+        const how = `docker inspect ${name}: State.Paused`;
+        return [{ level: 'bad', subject: name, text: 'the container is paused', how, mend: `docker unpause ${name}` }];
+      }),
   },
   {
     id: 'containers.unhealthy',
     area: 'containers',
     what: 'health checks pass',
-    why: 'The container runs and does not do its work.',
+    why: 'A container that fails its health check is running but may not be serving requests.',
     mend: 'docker inspect --format "{{json .State.Health.Log}}" NAME',
     source: 'docs.docker.com/reference/dockerfile/#healthcheck',
     find: ({ containers, seen }) => containers.flatMap((each) => findUnhealthy(each, seen?.snapshot.at ?? null)),
@@ -56,9 +50,9 @@ export const containerChecks: readonly Check[] = [
   {
     id: 'containers.out-of-memory',
     area: 'containers',
-    what: 'no process was killed for want of memory',
-    why: 'The kernel ends the largest process of a container that reaches its limit; a database then recovers from its log, again and again.',
-    mend: 'Raise its memory limit in the compose file, or lower what it may use (shared_buffers, maxmemory).',
+    what: 'no process was killed by the out-of-memory killer',
+    why: 'When a container reaches its memory limit, the kernel kills its largest process. A database must then run crash recovery, often repeatedly.',
+    mend: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
     find: ({ containers, engine }) =>
       containers.flatMap((each) => findOomKills(each, engine?.outOfMemoryKills[each.container.name] ?? 0)),
@@ -67,21 +61,21 @@ export const containerChecks: readonly Check[] = [
     id: 'containers.memory',
     area: 'containers',
     what: 'containers stay below their memory limit',
-    why: 'At the limit the kernel ends its largest process.',
-    mend: 'Raise its memory limit in the compose file, or lower what it may use (shared_buffers, maxmemory).',
+    why: 'When a container reaches its memory limit, the kernel kills its largest process.',
+    mend: memoryAdvice,
     source: 'docs.docker.com/engine/containers/resource_constraints',
     find: ({ seen }) =>
       (seen?.report.containers ?? []).flatMap(({ name, memoryBytes: used, memoryLimitBytes: limit }) => {
         if (used === null || limit === null || used <= limit * 0.9) return [];
-        const text = `${bytes(used)} used of ${bytes(limit)}, ${Math.round((100 * used) / limit)} %`;
-        return [{ level: 'warning', subject: name, text, how: 'its control group’s memory, without the page cache' }];
+        const text = `the container uses ${bytes(used)} of its ${bytes(limit)} memory limit (${Math.round((100 * used) / limit)} %)`;
+        return [{ level: 'warning', subject: name, text, how: 'cgroup memory usage, excluding the page cache' }];
       }),
   },
   {
     id: 'containers.memory-limit',
     area: 'containers',
-    what: 'a stack that fills the machine has memory limits',
-    why: 'Without limits one container that grows takes the others down with it.',
+    what: 'a stack that uses most of the machine’s memory has memory limits',
+    why: 'Without limits, one container can use up the memory that the others need.',
     mend: 'Give each service a mem_limit (or deploy.resources.limits.memory) in the compose file.',
     source: 'docs.docker.com/reference/compose-file/services/#mem_limit',
     find: findMissingMemoryLimits,
@@ -89,35 +83,35 @@ export const containerChecks: readonly Check[] = [
   {
     id: 'containers.networks',
     area: 'containers',
-    what: 'containers are on their network, by their name',
-    why: 'Who is disconnected and connected again by hand loses its name and its static address: the others no longer find it.',
+    what: 'containers are reachable on their network by service name',
+    why: 'A container that is manually disconnected and reconnected loses its DNS alias and static address, so the other containers cannot find it.',
     mend: 'docker compose up --detach --force-recreate SERVICE',
-    source: 'moby issues 24322 and 43709, docker/compose issue 3498; tried',
+    source: 'moby issues 24322 and 43709, docker/compose issue 3498; verified by experiment',
     find: ({ containers }) => containers.flatMap(findDisconnected),
   },
   {
     id: 'containers.open-ports',
     area: 'containers',
     what: 'ports are published on loopback only',
-    why: 'Published without an address a port is open to everybody who reaches this machine, past most firewalls: Docker puts its rules before theirs.',
-    mend: 'Publish it as 127.0.0.1:PORT:PORT in the compose file.',
+    why: 'A port published without an address is open to anyone who can reach this machine. Docker’s rules take precedence over most firewalls.',
+    mend: 'Publish the port as 127.0.0.1:PORT:PORT in the compose file.',
     source: 'docs.docker.com/engine/network/packet-filtering-firewalls, port-publishing',
     find: ({ containers }) => containers.flatMap(findExposedPorts),
   },
   {
     id: 'containers.default-passwords',
     area: 'containers',
-    what: 'no password is one that everybody tries first',
-    why: 'Such passwords are in every list of those who scan for open databases.',
-    mend: 'Set one of your own: `openssl rand -hex 16`. A database keeps the old one until it is changed there too.',
+    what: 'no default or easily guessed passwords are in use',
+    why: 'Attackers who scan for open databases try these passwords first.',
+    mend: 'Set a random password (`openssl rand -hex 16`). Change it inside the database too, which otherwise keeps the old one.',
     source: 'OWASP WSTG, testing for default credentials',
     find: ({ containers }) => containers.flatMap(findDefaultPasswords),
   },
   {
     id: 'containers.drift',
     area: 'containers',
-    what: 'containers are what the compose file says',
-    why: 'The next `up` makes such a container anew, with what was changed since, whenever that comes.',
+    what: 'containers match the compose file',
+    why: 'The next `up` will recreate such a container with the changed configuration, possibly when you do not expect it.',
     mend: `${driftAdvice}\npaws-top up`,
     elsewhere: `${driftAdvice}\ndocker compose up --detach`,
     source: 'docs.docker.com/reference/cli/docker/compose (--dry-run); docker/compose pkg/compose/hash.go',
@@ -126,8 +120,8 @@ export const containerChecks: readonly Check[] = [
   {
     id: 'containers.stale-images',
     area: 'containers',
-    what: 'containers are of the images that there are now',
-    why: 'What was changed or mended in an image is not what runs.',
+    what: 'containers run the current version of their image',
+    why: 'Changes and fixes in an image take effect only when its containers are recreated.',
     mend: 'paws-top up',
     elsewhere: 'docker compose up --detach',
     source: 'docs.docker.com/reference/cli/docker/compose/up',
@@ -145,36 +139,31 @@ export const containerChecks: readonly Check[] = [
 function findConfigDrift({ engine, compose }: DoctorFacts): readonly CheckProblem[] {
   const services = (engine?.drifted ?? []).map(({ service }) => service);
   if (services.length === 0) return [];
-  return [
-    {
-      level: 'warning',
-      subject: null,
-      text: `the compose file and the variables here say otherwise of ${list(services)} than when ${services.length === 1 ? 'it was' : 'they were'} made`,
-      how: '`docker compose --dry-run create` would make them anew',
-      ...(compose?.again === undefined ? {} : { mend: `${driftAdvice}\n${compose.again}` }),
-    },
-  ];
+  const text = `the compose file or its variables have changed since ${list(services)} ${services.length === 1 ? 'was' : 'were'} created`;
+  const how = '`docker compose --dry-run create` would recreate the containers';
+  const fix = compose?.again === undefined ? {} : { mend: `${driftAdvice}\n${compose.again}` };
+  return [{ level: 'warning', subject: null, text, how, ...fix }];
 }
 
 /** `kills` counts processes that were OOM-killed while the container kept running. */
 function findOomKills({ container, oomKilled }: ContainerDetails, kills: number): readonly CheckProblem[] {
   const { name, memoryLimitBytes } = container;
-  const limit = memoryLimitBytes === null ? '' : ` at its limit of ${bytes(memoryLimitBytes)}`;
+  const limit = memoryLimitBytes === null ? '' : ` (limit ${bytes(memoryLimitBytes)})`;
   if (oomKilled) {
-    const text = `the kernel ended it for want of memory${limit}`;
+    const text = `the kernel killed the container because it ran out of memory${limit}`;
     return [{ level: 'bad', subject: name, text, how: `docker inspect ${name}: State.OOMKilled` }];
   }
   if (kills === 0) return [];
-  const text = `the kernel killed a process in it for want of memory${limit}, ${plural(kills, 'time')} since its start`;
-  return [{ level: 'warning', subject: name, text, how: 'oom_kill of its control group’s memory' }];
+  const text = `the container has had ${plural(kills, 'out-of-memory kill')} since it started${limit}`;
+  return [{ level: 'warning', subject: name, text, how: 'the oom_kill counter of the container’s cgroup' }];
 }
 
 /** Descriptions of the exit codes for a clean exit, SIGINT, SIGKILL and SIGTERM. */
 const exitCodeDescriptions: Readonly<Record<number, string>> = {
-  0: 'it was stopped, or ended by itself',
-  130: 'it was interrupted',
-  137: 'it was killed',
-  143: 'it was stopped',
+  0: 'the container was stopped or exited normally',
+  130: 'the container was interrupted',
+  137: 'the container was killed',
+  143: 'the container was stopped',
 };
 
 function findStopped(details: ContainerDetails, lastLines: readonly string[]): readonly CheckProblem[] {
@@ -183,13 +172,13 @@ function findStopped(details: ContainerDetails, lastLines: readonly string[]): r
   const how = `docker inspect ${name}: State`;
   const mend = `docker start ${name}`;
   if (state === 'created') {
-    const text = startError === undefined ? 'it was made and never started' : `it could not be started: ${startError}`;
+    const text = `the container ${startError === undefined ? 'was created but never started' : `failed to start: ${startError}`}`;
     return [{ level: 'bad', subject: name, text, how, mend }];
   }
   // Another check reports OOM kills. A one-off task that exited with 0 is fine.
   const isFinishedTask = exitCode === 0 && recognise(details) === null;
   if ((state !== 'exited' && state !== 'dead') || oomKilled || isFinishedTask) return [];
-  const text = exitCodeDescriptions[exitCode ?? 0] ?? `it ended with exit code ${exitCode}`;
+  const text = exitCodeDescriptions[exitCode ?? 0] ?? `the container exited with code ${exitCode}`;
   const found = startError === undefined ? findRestartCause(lastLines) : null;
   const why = startError ?? found?.cause;
   const causeSuffix = why === undefined ? '' : `: ${why}`;
@@ -206,10 +195,12 @@ function findUnhealthy({ container }: ContainerDetails, now: number | null): rea
   if (state !== 'running') return [];
   const mend = `docker inspect --format "{{json .State.Health.Log}}" ${name}`;
   const how = `docker inspect ${name}: State.Health`;
-  if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'its health check fails', how, mend }];
+  if (health === 'unhealthy') return [{ level: 'bad', subject: name, text: 'the health check is failing', how, mend }];
   const age = now === null || startedAt === null ? 0 : now - startedAt;
   if (health !== 'starting' || age < maxStartingMs) return [];
-  return [{ level: 'warning', subject: name, text: `it has been starting for ${duration(age)}`, how, mend }];
+  return [
+    { level: 'warning', subject: name, text: `the container is still starting after ${duration(age)}`, how, mend },
+  ];
 }
 
 function findMissingMemoryLimits({ seen, machine, containers, engine }: DoctorFacts): readonly CheckProblem[] {
@@ -217,7 +208,7 @@ function findMissingMemoryLimits({ seen, machine, containers, engine }: DoctorFa
   const used = (seen?.report.containers ?? []).reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
   if (withoutLimit.length === 0 || engine?.local === false || used < machine.memoryBytes * 0.75) return [];
   const names = list(withoutLimit.map(({ container }) => container.name));
-  const text = `the stack uses ${bytes(used)} of the machine’s ${bytes(machine.memoryBytes)}, without a limit for ${names}`;
+  const text = `the stack uses ${bytes(used)} of the machine’s ${bytes(machine.memoryBytes)} of memory, and no limit is set for ${names}`;
   return [{ level: 'warning', subject: null, text, how: 'docker inspect: HostConfig.Memory' }];
 }
 
@@ -232,9 +223,9 @@ function findDisconnected({ container, networks, pid, labels }: ContainerDetails
   if (pid === null || labels['com.docker.compose.service'] === undefined || service === null) return [];
   const mend = `docker compose up --detach --force-recreate ${service}`;
   const how = `docker inspect ${name}: NetworkSettings.Networks`;
-  if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'it is on no network', how, mend }];
+  if (networks.length === 0) return [{ level: 'bad', subject: name, text: 'the container has no network', how, mend }];
   const known = networks.some((each) => defaultNetworkName.test(each.name) || each.aliases.includes(service));
-  const text = `on ${list(networks.map((each) => each.name))} it no longer goes by its name, ${service}`;
+  const text = `the container has lost its DNS alias "${service}" on ${list(networks.map((each) => each.name))}`;
   return known ? [] : [{ level: 'bad', subject: name, text, how: `${how}: Aliases`, mend }];
 }
 
@@ -245,14 +236,10 @@ function findExposedPorts(details: ContainerDetails): readonly CheckProblem[] {
   const open = ports.filter(({ hostPort, hostIp }) => hostPort !== null && !loopback.test(hostIp ?? ''));
   // Members on different hosts reach each other through these ports, so they cannot be bound to loopback.
   if (pid === null || open.length === 0 || withoutHost(container.name) !== container.name) return [];
-  const portTexts = open.map(({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (its ${port})`);
-  const one = open.length === 1;
-  return [
-    {
-      level: systemByName(recognise(details) ?? '')?.find.trusts?.(details) ? 'bad' : 'warning',
-      subject: container.name,
-      text: `${list(portTexts)} ${one ? 'is' : 'are'} open beyond this machine`,
-      how: `docker port ${container.name}`,
-    },
-  ];
+  const portTexts = open.map(
+    ({ hostIp, hostPort, port }) => `${hostIp ?? '0.0.0.0'}:${hostPort} (container port ${port})`,
+  );
+  const level = systemByName(recognise(details) ?? '')?.find.trusts?.(details) ? 'bad' : 'warning';
+  const text = `${list(portTexts)} ${open.length === 1 ? 'is' : 'are'} reachable from other machines`;
+  return [{ level, subject: container.name, text, how: `docker port ${container.name}` }];
 }

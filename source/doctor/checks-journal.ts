@@ -8,14 +8,13 @@ export const journalChecks: readonly Check[] = [
     what: 'every fault and temporary change is undone',
     why: 'A drill or an action ended without confirming its undo, so the stack may still be affected.',
     mend: 'paws-top heal',
-    source: 'tried',
+    source: 'verified by experiment',
     find: ({ seen }) =>
       (seen?.snapshot.unhealed ?? []).map(({ what, error }) => ({
         level: 'bad',
         subject: null,
         text: `not undone: ${sanitizeLine(what)}`,
-        how:
-          error === undefined ? 'it is still in the fault journal' : `the last attempt failed: ${sanitizeLine(error)}`,
+        how: error === undefined ? 'still listed in the fault journal' : `the last undo failed: ${sanitizeLine(error)}`,
       })),
   },
 ];

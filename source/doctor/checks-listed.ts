@@ -6,7 +6,7 @@ import { listedMembers } from './doctor.ts';
 export const listedMemberCheck: Check = {
   id: 'machine.listed-member',
   area: 'machine',
-  what: 'members that are listed by address answer',
+  what: 'every member listed by address responds',
   why: 'A member that does not answer cannot be examined, and may be down.',
   mend: 'Start the member, or correct its address, password or TLS settings in the file that lists it.',
   source: 'the members in the --config file or .paws-top.yaml',
@@ -14,6 +14,13 @@ export const listedMemberCheck: Check = {
     listedMembers(facts).flatMap(({ name, reading: { status, problem } }) =>
       status === 'ok' || problem === null
         ? []
-        : [{ level: 'bad' as const, subject: name, text: 'it cannot be queried', how: sanitizeLine(problem.message) }],
+        : [
+            {
+              level: 'bad' as const,
+              subject: name,
+              text: 'cannot query the member',
+              how: sanitizeLine(problem.message),
+            },
+          ],
     ),
 };

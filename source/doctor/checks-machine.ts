@@ -2,12 +2,13 @@ import { bytes, duration, list, plural } from '../base/format.ts';
 import type { Reading } from '../base/reading.ts';
 import { cidrsOverlap } from '../engine/compose/preflight-network.ts';
 import type { Check, CheckProblem } from '../systems/kit/check.ts';
+import { MiB } from '../systems/kit/metrics.ts';
+import { isOlderVersion } from '../systems/kit/version.ts';
 import { listedMemberCheck } from './checks-listed.ts';
 import { subnetsOf } from './facts-engine-networks.ts';
 import type { DoctorFacts, EngineFacts } from './facts-types.ts';
 
 const GiB = 2 ** 30;
-const MiB = 2 ** 20;
 
 /** Wraps a check that needs engine facts. It finds nothing if there is no engine. */
 const withEngineFacts =
@@ -20,25 +21,26 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'machine.engine',
     area: 'machine',
-    what: 'a container engine answers',
-    why: 'Everything here runs in containers: without an engine there is no stack to look at.',
-    mend: 'Start Docker or Podman, or name another with --host.',
+    what: 'a container engine is available',
+    why: 'The stack runs in containers, so it cannot be started or monitored without an engine.',
+    mend: 'Start Docker or Podman, or select another engine with --host.',
     source: 'docs.docker.com/engine/install, podman.io/docs/installation',
     find: ({ noEngine }) =>
       noEngine === undefined
         ? []
-        : [{ level: 'bad', subject: null, text: noEngine.said, how: 'asked for its version', mend: noEngine.advice }],
+        : [{ level: 'bad', subject: null, text: noEngine.said, how: 'GET /version', mend: noEngine.advice }],
   },
   {
     id: 'machine.engine-version',
     area: 'machine',
     what: 'the engine is new enough',
-    why: 'Docker before 20.10 and Podman before 4 lack parts of the interface that Compose and paws-top use.',
-    mend: 'Update the engine by your system’s packages.',
+    why: 'Docker before 20.10 and Podman before 4 lack parts of the API that Compose and paws-top use.',
+    mend: 'Update the engine with your system’s package manager.',
     source: 'docs.docker.com/engine/release-notes/20.10, docs.podman.io (compose)',
     find: withEngineFacts(({ version }) => {
       const [, name = '', major = '0', minor = '0'] = /^(\w+) (\d+)\.(\d+)/.exec(version) ?? [];
-      const old = name === 'Podman' ? Number(major) < 4 : name === 'Docker' && isOlderThan(major, minor, 20, 10);
+      const old =
+        name === 'Podman' ? Number(major) < 4 : name === 'Docker' && isOlderVersion(`${major}.${minor}`, '20.10');
       const problem = { level: 'warning', subject: null, text: `${version} is too old`, how: 'GET /version' } as const;
       return old ? [problem] : [];
     }),
@@ -46,54 +48,46 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'machine.compose',
     area: 'machine',
-    what: 'Compose v2 is there',
-    why: 'Without it no profile can be started, changed or taken down.',
-    mend: 'Install Docker Compose v2 by your system’s packages, or let `paws-top up --install` do it on Debian and Ubuntu.',
+    what: 'Docker Compose v2 is installed',
+    why: 'Starting, changing or stopping a profile requires Compose.',
+    mend: 'Install Docker Compose v2 with your system’s package manager, or run `paws-top up --install` on Debian and Ubuntu.',
     source: 'docs.docker.com/compose/install',
-    find: withEngineFacts(({ compose }) =>
-      compose !== null
-        ? []
-        : [
-            {
-              level: 'warning',
-              subject: null,
-              text: 'there is no Compose v2 here',
-              how: '`docker compose version` and `docker-compose version` gave nothing',
-            },
-          ],
-    ),
+    find: withEngineFacts(({ compose }) => {
+      const how = 'neither `docker compose version` nor `docker-compose version` reported v2 or newer';
+      return compose !== null ? [] : [{ level: 'warning', subject: null, text: 'Docker Compose v2 not found', how }];
+    }),
   },
   {
     id: 'machine.memory',
     area: 'machine',
-    what: 'memory suffices for the profile',
-    why: 'When memory runs out the kernel ends processes, and it takes the largest first: a database.',
-    mend: 'Free some memory, or run less: `paws-top profile minimal`.',
-    elsewhere: 'Free some memory, or run less.',
+    what: 'there is enough memory for the profile',
+    why: 'When memory runs out, the kernel kills the largest process first, which is usually a database.',
+    mend: 'Free some memory, or run a smaller profile: `paws-top profile minimal`.',
+    elsewhere: 'Free some memory, or run fewer services.',
     source: 'measured: the services use about a quarter of their limits (full: 0.6 GB of 2.5 GB)',
     find: findLowMemory,
   },
   {
     id: 'machine.disk',
     area: 'machine',
-    what: 'room where the engine keeps its data',
-    why: 'On a full disk Postgres and etcd stop taking writes, and containers cannot be started.',
+    what: 'the engine’s data directory has enough free disk space',
+    why: 'When the disk is full, PostgreSQL and etcd stop accepting writes, and containers cannot be started.',
     mend: 'docker system prune',
-    source: 'docs.docker.com/reference/cli/docker/system/prune; tried',
+    source: 'docs.docker.com/reference/cli/docker/system/prune; verified by experiment',
     find: withEngineFacts(({ diskFreeBytes: free, diskTotalBytes: total, dataFolder }) => {
       if (free === null) return [];
       const share = total === null ? 1 : free / total;
       // On a large disk, less than 5 % free is still enough.
       if (free >= 2 * GiB && (share >= 0.05 || free >= 20 * GiB)) return [];
-      const text = `${bytes(free)} are free${total === null ? '' : ` of ${bytes(total)}`}`;
+      const text = `only ${bytes(free)}${total === null ? '' : ` of ${bytes(total)}`} of disk space is free`;
       return [{ level: free < 512 * MiB ? 'bad' : 'warning', subject: dataFolder, text, how: `statfs ${dataFolder}` }];
     }),
   },
   {
     id: 'machine.inotify',
     area: 'machine',
-    what: 'inotify instances suffice',
-    why: 'Programs in all containers share them; one that gets none does not start, or no longer follows its files.',
+    what: 'the inotify limits are high enough',
+    why: 'All containers share these limits. A program that reaches them fails to start or stops noticing file changes.',
     mend: 'sudo sysctl fs.inotify.max_user_instances=512 fs.inotify.max_user_watches=65536',
     source: 'man7.org inotify(7), /proc interfaces',
     find: ({ machine: { inotifyInstances: instances, inotifyWatches: watches } }) => [
@@ -104,23 +98,23 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'machine.clock',
     area: 'machine',
-    what: 'the engine’s clock is this machine’s',
-    why: 'After a sleep the clock of a virtual machine stays behind: leases look expired, logs are out of order, Sentinel goes into TILT.',
+    what: 'the engine’s clock matches this machine’s clock',
+    why: 'After the host sleeps, a virtual machine’s clock can lag: leases appear expired, logs are out of order, and Sentinel enters TILT mode.',
     mend: 'Restart the engine’s virtual machine (Docker Desktop: Restart; `podman machine stop && podman machine start`).',
-    source: 'time_namespaces(7): containers have their kernel’s time of day; docker/for-mac issues on clock drift',
+    source: 'time_namespaces(7): containers share the kernel’s wall clock; docker/for-mac issues on clock drift',
     find: withEngineFacts(({ skewMs }) => {
       if (skewMs === null || Math.abs(skewMs) < 2_000) return [];
-      const text = `it is ${duration(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}`;
+      const text = `the engine’s clock is ${duration(Math.abs(skewMs))} ${skewMs < 0 ? 'behind' : 'ahead'}`;
       const level = Math.abs(skewMs) < 30_000 ? 'warning' : 'bad';
-      return [{ level, subject: null, text, how: 'SystemTime of GET /info, against the clock here' }];
+      return [{ level, subject: null, text, how: 'SystemTime from GET /info, compared with the local clock' }];
     }),
   },
   {
     id: 'machine.subnet',
     area: 'machine',
-    what: 'nobody else has the stack’s addresses',
-    why: 'Packets to an address that two networks have go to one of them: members vanish, or another network does.',
-    mend: 'Take the stack down, set PAWS_SUBNET_PREFIX to other numbers in ./.env, and `paws-top up`.',
+    what: 'the stack’s subnet overlaps no other network',
+    why: 'If two networks share an address, packets reach only one of them, so either the members or the other network become unreachable.',
+    mend: 'Take the stack down, set PAWS_SUBNET_PREFIX to a different prefix in ./.env, and run `paws-top up`.',
     elsewhere:
       'Take the stack down, give its network another subnet in the compose file (networks, ipam, config), and start it again.',
     source: 'docs.docker.com/engine/network/#subnet-allocation',
@@ -129,46 +123,40 @@ export const machineChecks: readonly Check[] = [
   {
     id: 'machine.ports',
     area: 'machine',
-    what: 'ports of services that do not run are free',
-    why: 'A service cannot start while somebody else listens on a port that it publishes.',
-    mend: 'Stop the other, or choose another port in ./.env.',
-    elsewhere: 'Stop the other, or publish another port in the compose file.',
+    what: 'the ports of stopped services are free',
+    why: 'A service cannot start while another process listens on a port that it publishes.',
+    mend: 'Stop the process that holds the port, or choose another port in ./.env.',
+    elsewhere: 'Stop the process that holds the port, or publish another port in the compose file.',
     source: 'docs.docker.com/engine/network/port-publishing',
     find: withEngineFacts(({ portsHeld }) =>
       portsHeld.map(({ port, service, by }) => ({
         level: 'bad',
         subject: service,
-        text: `port ${port} is held by ${by ?? 'somebody else'}`,
-        how: `tried to listen on ${port}, and looked at what containers publish`,
+        text: `port ${port} is already in use by ${by ?? 'another process'}`,
+        how: `tried to listen on port ${port} and checked the ports that containers publish`,
       })),
     ),
   },
   {
     id: 'machine.address-rules',
     area: 'machine',
-    what: 'no address rewriting for bridges that are gone',
-    why: 'Members then meet under the gateway’s address instead of their own: who connects can’t be told, and rules by address don’t hold.',
+    what: 'no NAT rules remain from removed networks',
+    why: 'With stale NAT rules, connections appear to come from the gateway, so clients cannot be identified and address-based access rules fail.',
     mend: 'paws-top up',
-    elsewhere: 'Take them out (iptables -t nat -D, with what was found), or restart the machine.',
-    source: 'tried with Docker 20.10: an engine that was restarted forgets these rules when it removes the network',
-    find: withEngineFacts(({ staleRules }) =>
-      staleRules.length === 0
-        ? []
-        : [
-            {
-              level: 'warning',
-              subject: null,
-              text: `${plural(staleRules.length, 'address rewriting rule')} of networks that are gone still ${staleRules.length === 1 ? 'applies' : 'apply'} here`,
-              how: `iptables-save -t nat: ${staleRules[0] ?? ''}`,
-            },
-          ],
-    ),
+    elsewhere: 'Delete the stale rules (iptables -t nat -D, followed by each rule), or restart the machine.',
+    source:
+      'observed with Docker 20.10: after a restart, the engine leaves these rules behind when it removes the network',
+    find: withEngineFacts(({ staleRules }) => {
+      if (staleRules.length === 0) return [];
+      const text = `removed networks left ${plural(staleRules.length, 'NAT rule')} on the stack’s subnet`;
+      return [{ level: 'warning', subject: null, text, how: `iptables-save -t nat: ${staleRules[0]}` }];
+    }),
   },
   {
     id: 'machine.cgroup',
     area: 'machine',
-    what: 'CPU and memory of containers can be read',
-    why: 'Without them nobody sees which container eats the machine, and limits may not hold.',
+    what: 'the CPU and memory usage of containers can be read',
+    why: 'Without cgroup metrics you cannot see which container overloads the machine, and resource limits may not be enforced.',
     mend: 'Switch to cgroup v2 (kernel parameter systemd.unified_cgroup_hierarchy=1), or mount the v1 controllers cpu, cpuacct and memory.',
     source: 'docs.docker.com/engine/containers/runmetrics; kernel.org cgroup-v2',
     find: withEngineFacts(({ cgroup }, { seen }) => {
@@ -180,8 +168,8 @@ export const machineChecks: readonly Check[] = [
       if (failed.length === 0) return [];
       const names = list(failed.map(({ name }) => name));
       const error = failed[0]?.error;
-      const text = `no figures of ${names}${cgroup === null ? '' : ` (cgroup v${cgroup})`}`;
-      return [{ level: 'warning', subject: null, text, how: error ?? 'asked for them, and got none' }];
+      const text = `no CPU or memory metrics for ${names}${cgroup === null ? '' : ` (cgroup v${cgroup})`}`;
+      return [{ level: 'warning', subject: null, text, how: error ?? 'the request for metrics returned no data' }];
     }),
   },
   listedMemberCheck,
@@ -191,12 +179,9 @@ export const machineChecks: readonly Check[] = [
 const isEngineUnresponsive = ({ problem }: Pick<Reading<unknown>, 'problem'>): boolean =>
   problem !== null && ['timeout', 'closed', 'refused', 'no-engine', 'unreachable'].includes(problem.kind);
 
-const isOlderThan = (major: string, minor: string, than: number, thanMinor: number): boolean =>
-  Number(major) < than || (Number(major) === than && Number(minor) < thanMinor);
-
 function findLowSysctl(setting: string, value: number | null, min: number): readonly CheckProblem[] {
   if (value === null || value >= min) return [];
-  const text = `${value}, and ${min} is the least that suffices`;
+  const text = `the limit is ${value}, but at least ${min} is required`;
   return [{ level: 'warning', subject: setting, text, how: `/proc/sys/${setting.replaceAll('.', '/')}` }];
 }
 
@@ -204,7 +189,7 @@ function findLowSysctl(setting: string, value: number | null, min: number): read
 function findLowMemory({ machine, engine, seen, compose, containers }: DoctorFacts): readonly CheckProblem[] {
   const { availableBytes: available, memoryBytes: total } = machine;
   if (available === null || engine?.local === false) return [];
-  const how = 'MemAvailable of /proc/meminfo';
+  const how = 'MemAvailable in /proc/meminfo';
   const running = new Set(containers.filter(({ pid }) => pid !== null).map(({ container }) => container.service));
   const profile = seen?.snapshot.profile ?? null;
   const services = (containers.length > 0 ? compose?.file.services : undefined) ?? [];
@@ -214,11 +199,13 @@ function findLowMemory({ machine, engine, seen, compose, containers }: DoctorFac
   );
   const need = notRunning.reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
   if (need > available) {
-    const text = `${bytes(available)} can be had and ${list(notRunning.map(({ name }) => name))} need about ${bytes(need)}`;
+    const text = `starting ${list(notRunning.map(({ name }) => name))} requires about ${bytes(need)} of memory, but only ${bytes(available)} is available`;
     return [{ level: 'bad', subject: null, text, how }];
   }
   if (available >= 256 * MiB || available >= total * 0.05) return [];
-  return [{ level: 'bad', subject: null, text: `${bytes(available)} of ${bytes(total)} can be had`, how }];
+  return [
+    { level: 'bad', subject: null, text: `only ${bytes(available)} of ${bytes(total)} of memory is available`, how },
+  ];
 }
 
 /** Returns the CIDR prefix length. If two networks contain an address, the longer prefix gets its packets. */
@@ -230,7 +217,7 @@ function findSubnetOverlaps({ networks, routes }: EngineFacts, { containers }: D
     ...networks
       .filter(({ name }) => !own.has(name))
       .flatMap(({ name, subnets }) => subnets.map((cidr) => ({ cidr, holder: `the container network "${name}"` }))),
-    ...routes.map(({ cidr, device }) => ({ cidr, holder: `this machine’s route over ${device}` })),
+    ...routes.map(({ cidr, device }) => ({ cidr, holder: `this machine’s route through ${device}` })),
   ];
   return subnetsOf(networks, containers).flatMap((subnet) =>
     others
@@ -238,8 +225,8 @@ function findSubnetOverlaps({ networks, routes }: EngineFacts, { containers }: D
       .map(({ cidr, holder }) => ({
         level: prefixLengthOf(cidr) < prefixLengthOf(subnet) ? 'warning' : 'bad',
         subject: subnet,
-        text: `it overlaps ${cidr}, ${holder}`,
-        how: 'networks of the engine, and /proc/net/route',
+        text: `the stack’s subnet overlaps ${cidr} (${holder})`,
+        how: 'the engine’s networks and /proc/net/route',
       })),
   );
 }

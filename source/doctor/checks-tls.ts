@@ -13,14 +13,14 @@ export const tlsCheck: Check = {
   area: 'machine',
   what: 'connections that leave this machine verify the server',
   why: 'Anyone on the network path can pose as the member, receive its password and forge its answers.',
-  mend: 'Turn on TLS at the member and give its CA with --sslrootcert FILE --sslmode verify-full, or with the same keys in .paws-top.yaml. For containers, --host ssh://HOST protects all connections.',
+  mend: 'Enable TLS on the member and pass its CA with --sslrootcert FILE --sslmode verify-full, or with the same keys in .paws-top.yaml. For containers, --host ssh://HOST protects all connections.',
   source: 'https://www.postgresql.org/docs/current/libpq-ssl.html#LIBPQ-SSL-PROTECTION',
   find: ({ unverified = [] }) =>
     unverified.map(({ member, target, address, mode, hasPassword }) => ({
       level: 'warning',
       subject: member,
-      text: `the connection to ${target} leaves this machine unverified${hasPassword ? ' and uses a password' : ''}`,
-      how: `${address}: ${mode === null ? 'no sslmode is set, and no CA for its certificate is known' : `sslmode is ${mode}`}`,
+      text: `the connection to ${target} crosses the network${hasPassword ? ' with a password' : ''}, but the server’s identity is not verified`,
+      how: `${address}: ${mode === null ? 'no sslmode is set, and no CA is known for the server’s certificate' : `sslmode is ${mode}`}`,
     })),
 };
 
@@ -41,9 +41,8 @@ export function findUnverifiedConnections(
       if (endpoint === null || isVerifying(endpoint.ssl?.mode)) return [];
       const address = remoteAddress(engine.hosts?.of(id) ?? engine, connection, endpoint);
       const mode = endpoint.ssl?.mode ?? null;
-      return address === null
-        ? []
-        : [{ member: name, target, address, mode, hasPassword: credentials.password !== null }];
+      const hasPassword = credentials.password !== null;
+      return address === null ? [] : [{ member: name, target, address, mode, hasPassword }];
     });
   });
 }

@@ -32,15 +32,9 @@ export async function readDoctorFacts(dependencies: DoctorFactsDependencies): Pr
   const machine = readMachineFacts();
   const blank = { ...emptyMemberFacts, engine: null, containers: [], compose: null };
   const factsWithoutEngine = async (error: unknown): Promise<DoctorFacts> => {
-    const unread = ['the engine and everything that runs on it: none answers'];
-    return {
-      ...blank,
-      seen: await seen,
-      machine,
-      noEngine: describeMissingEngine(error, dependencies.env),
-      lastLines: {},
-      unread,
-    };
+    const unread = ['the engine and its containers: no container engine is available'];
+    const noEngine = describeMissingEngine(error, dependencies.env);
+    return { ...blank, seen: await seen, machine, noEngine, lastLines: {}, unread };
   };
   const opened = await dependencies.connect().catch((error: unknown) => error);
   if (!isEngine(opened)) return factsWithoutEngine(opened);
@@ -66,13 +60,8 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
   const { topology, access } = await survey(engine, all, dependencies);
   if (engine.listed !== undefined) {
     const system = await readStackFacts({ engine, access, details: [] });
-    return {
-      ...system,
-      engine: null,
-      unverified: findUnverifiedConnections(engine, access, []),
-      containers: [],
-      compose: null,
-    };
+    const unverified = findUnverifiedConnections(engine, access, []);
+    return { ...system, engine: null, unverified, containers: [], compose: null };
   }
   const names = new Set(topology.containers.map(({ name }) => name));
   const containers = all.filter(({ container }) => names.has(container.name));
@@ -83,17 +72,17 @@ async function readAll(engine: Engine, dependencies: DoctorFactsDependencies): P
     return null;
   });
   const tools = engineTools(engine, dependencies);
-  const [surroundings, system] = await Promise.all([
+  const [engineFacts, system] = await Promise.all([
     readEngineFacts({ engine, ...tools, env: dependencies.env, profile: topology.profile, all, containers, project }),
     readStackFacts({ engine, access, details: containers }),
   ]);
   return {
     ...system,
-    engine: surroundings.engine,
+    engine: engineFacts.engine,
     unverified: findUnverifiedConnections(engine, access, containers),
     containers,
     compose: project && { file: project.file, ...(project.own ? {} : { again: composeUpCommand(project) }) },
-    unread: [...unread, ...surroundings.unread, ...system.unread],
+    unread: [...unread, ...engineFacts.unread, ...system.unread],
   };
 }
 

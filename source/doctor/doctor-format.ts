@@ -22,7 +22,7 @@ export function formatFindings(findings: readonly Finding[]): readonly (readonly
     };
     const fixLines = ({ mend, level }: Finding): FindingLine[] =>
       mend.split('\n').map((text, index) => {
-        return { label: index === 0 ? 'mend' : '', level, text: text.trim(), literal: isCommand(text) };
+        return { label: index === 0 ? 'fix' : '', level, text: text.trim(), literal: isCommand(text) };
       });
     return [
       ...group.flatMap((finding) => [
@@ -43,6 +43,6 @@ const isCommand = (text: string): boolean => /^\s*[a-z./]/.test(text) && !/[.…
 
 /** Returns text such as `22 checks, 2 findings, in 1.4 s`. */
 export function formatDiagnosisSummary({ checks, findings, tookMs }: Diagnosis): string {
-  const found = findings.length === 0 ? 'no finding' : plural(findings.length, 'finding');
+  const found = findings.length === 0 ? 'no findings' : plural(findings.length, 'finding');
   return `${plural(checks, 'check')}, ${found}, in ${(tookMs / 1_000).toFixed(1)} s`;
 }

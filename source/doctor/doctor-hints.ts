@@ -1,18 +1,11 @@
 import type { ContainerRow, Reason, Report } from '../stack/report.ts';
 import type { Finding } from '../systems/kit/check.ts';
 
-/**
- * Returns a short remedy for a verdict reason: the doctor's finding for the same member, else the standard remedy for
- * its container's state, else null. `keys`: whether keyboard shortcuts may change the stack.
- */
-export function hintFor(
-  reason: Reason,
-  {
-    report,
-    findings,
-    keys,
-  }: { readonly report: Report; readonly findings: readonly Finding[]; readonly keys: boolean },
-): string | null {
+/** `keys` is true if keyboard shortcuts may change the stack. */
+type HintContext = { readonly report: Report; readonly findings: readonly Finding[]; readonly keys: boolean };
+
+/** Suggests a short fix for a verdict reason, from the doctor's findings or else from the container's state. */
+export function hintFor(reason: Reason, { report, findings, keys }: HintContext): string | null {
   if (reason.system === 'engine') return engineRemedy(report.engine);
   const row = containerOf(reason, report);
   const names = new Set([reason.member, row?.name, row?.service].filter((name) => name !== undefined));
@@ -25,8 +18,8 @@ export function hintFor(
 
 /** A connected engine either runs no stack, or its containers cannot be read. */
 function engineRemedy({ state, error }: Report['engine']): string | null {
-  if (state !== 'connected') return 'start the engine; the doctor says how (D)';
-  return error === undefined ? 'paws-top up starts a stack' : null;
+  if (state !== 'connected') return 'start the engine; press D for instructions';
+  return error === undefined ? 'run paws-top up to start a stack' : null;
 }
 
 function containerOf({ system, member }: Reason, report: Report): ContainerRow | undefined {
@@ -41,7 +34,8 @@ const isShippedStack = ({ containers }: Report): boolean =>
   containers.some(({ image }) => /(^|\/)paws-top\//.test(image));
 
 function knownRemedy({ name, service, state, health }: ContainerRow, keys: boolean, isShipped: boolean): string | null {
-  const withShortcut = (key: string, command: string) => (keys ? `${key} on its row, or ${command}` : command);
+  const withShortcut = (key: string, command: string) =>
+    keys ? `press ${key} on its row, or run ${command}` : command;
   switch (state) {
     case 'paused':
       return withShortcut('x', `docker unpause ${name}`);
@@ -50,10 +44,10 @@ function knownRemedy({ name, service, state, health }: ContainerRow, keys: boole
     case 'dead':
       return withShortcut('S', `docker start ${name}`);
     case 'missing':
-      return `${isShipped ? 'paws-top up' : `docker compose up --detach ${service ?? name}`} makes it again`;
+      return `run ${isShipped ? 'paws-top up' : `docker compose up --detach ${service ?? name}`} to recreate it`;
     case 'restarting':
-      return 'its logs say why it ends (l)';
+      return 'check its logs to see why it exits (l)';
     default:
-      return health === 'unhealthy' ? 'its logs say what fails (l)' : null;
+      return health === 'unhealthy' ? 'check its logs to see what is failing (l)' : null;
   }
 }

@@ -21,7 +21,7 @@ export function diagnose(
     stack: !hasStack(facts) || stack === '' ? null : stack,
     tookMs: Math.round(tookMs),
     checks: applicable.length,
-    findings: findings.toSorted((a, b) => ranks[a.level] - ranks[b.level]),
+    findings: findings.toSorted((a, b) => severityOrder[a.level] - severityOrder[b.level]),
     unread: facts.unread,
   };
 }
@@ -44,7 +44,7 @@ const hasStack = (facts: DoctorFacts): boolean => facts.containers.length > 0 ||
 const isCustomStack = (facts: DoctorFacts): boolean =>
   hasStack(facts) && !facts.containers.some(({ labels }) => isShipped(labels));
 
-const ranks: Readonly<Record<Finding['level'], number>> = { bad: 0, warning: 1 };
+const severityOrder: Readonly<Record<Finding['level'], number>> = { bad: 0, warning: 1 };
 
 function findingsOf(check: Check, facts: DoctorFacts): readonly Finding[] {
   const { id, area, what, why, source } = check;
@@ -59,7 +59,7 @@ export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
   const listeners = new Set<() => void>();
   let latest: Diagnosis | null = null;
   let inFlight: Promise<Diagnosis> | null = null;
-  let trouble: string | null = null;
+  let lastError: string | null = null;
   const notifyListeners = (): void => {
     for (const listener of listeners) listener();
   };
@@ -67,10 +67,10 @@ export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
   const runExamination = async (): Promise<Diagnosis> => {
     try {
       latest = await examination();
-      trouble = null;
+      lastError = null;
       return latest;
     } catch (error) {
-      trouble = toProblem(error).message;
+      lastError = toProblem(error).message;
       throw error;
     } finally {
       inFlight = null;
@@ -93,6 +93,6 @@ export function createDoctor(examination: () => Promise<Diagnosis>): Doctor {
         return () => listeners.delete(listener);
       },
     },
-    doing: () => ({ looking: inFlight !== null, trouble }),
+    doing: () => ({ looking: inFlight !== null, trouble: lastError }),
   };
 }

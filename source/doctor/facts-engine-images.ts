@@ -23,20 +23,15 @@ export async function readStaleImages(
   ]);
   const outdated = states.filter(({ state }) => state === 'stale');
   const suspects = containers.filter(({ container, labels }) => {
-    const currentId = ids.get(container.image);
-    const labeledId = labels['com.docker.compose.image'];
-    return (
-      currentId !== undefined &&
-      labeledId !== undefined &&
-      stripSha256Prefix(currentId) !== stripSha256Prefix(labeledId)
-    );
+    const [currentId, labeledId] = [ids.get(container.image), labels['com.docker.compose.image']];
+    return currentId !== undefined && labeledId !== undefined && !isSameId(currentId, labeledId);
   });
   const replaced = await filterReplaced(cli, suspects, ids);
   return [
-    ...outdated.map(({ name }) => ({ image: name, why: 'it was built from other files than there are now' })),
+    ...outdated.map(({ name }) => ({ image: name, why: 'the image’s source files have changed since it was built' })),
     ...[...Map.groupBy(replaced, ({ container }) => container.image)].map(([image, users]) => ({
       image,
-      why: `it was replaced since ${users.map(({ container }) => container.name).join(', ')} ${users.length === 1 ? 'was' : 'were'} made of it`,
+      why: `the image was replaced after ${users.map(({ container }) => container.name).join(', ')} ${users.length === 1 ? 'was' : 'were'} created from it`,
     })),
   ];
 }
@@ -64,7 +59,7 @@ async function filterReplaced(
   const isCurrent = await Promise.all(
     suspects.map(async ({ container: { id, image } }) => {
       const { Image = '', ImageManifestDescriptor: manifest } = inspected.find(({ Id }) => Id === id) ?? {};
-      if (stripSha256Prefix(Image) === stripSha256Prefix(ids.get(image) ?? '')) return true;
+      if (isSameId(Image, ids.get(image) ?? '')) return true;
       // A new attestation or a rebuild for another platform changes the index, but not this platform's image.
       return (
         manifest?.platform !== undefined && (await manifestDigest(cli, image, manifest.platform)) === manifest.digest
@@ -75,18 +70,14 @@ async function filterReplaced(
 }
 
 /** Returns the image's manifest digest for one platform. Null before Docker 28.1 (API 1.49), which lacks `--platform` here. */
-async function manifestDigest(
-  cli: RunSubprocess,
-  image: string,
-  { os, architecture, variant }: Platform,
-): Promise<string | null> {
-  const platform = [os, architecture, variant].filter(Boolean).join('/');
+async function manifestDigest(cli: RunSubprocess, image: string, target: Platform): Promise<string | null> {
+  const platform = [target.os, target.architecture, target.variant].filter(Boolean).join('/');
   const { stdout } = await cli(['image', 'inspect', '--platform', platform, image]);
   const [found]: readonly { readonly Descriptor?: { readonly digest?: string } }[] = JSON.parse(stdout || '[]');
   return found?.Descriptor?.digest ?? null;
 }
 
-const stripSha256Prefix = (id: string): string => id.replace(/^sha256:/, '');
+const isSameId = (a: string, b: string): boolean => a.replace(/^sha256:/, '') === b.replace(/^sha256:/, '');
 
 /** Maps each requested image name to its id, omitting images that do not exist. */
 async function imageIds(cli: RunSubprocess, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
@@ -122,12 +113,13 @@ export async function readDrift(dependencies: {
     .map(({ labels }) => labels['com.docker.compose.version'])
     .find((used) => !isSameVersion(used, compose.version));
   if (otherVersion !== undefined) {
-    throw new StackError('precondition', `Compose ${otherVersion} made them and this is ${compose.version}`);
+    const message = `the containers were created by Compose ${otherVersion}, but ${compose.version} is installed`;
+    throw new StackError('precondition.compose-version-differs', message);
   }
   const { requiredVariables } = project.file;
   const missing = requiredVariables.filter((name) => project.variables[name] === undefined);
   if (project.own && missing.length > 0 && !existsSync(secretsFile(env, project.name))) {
-    throw new StackError('precondition', 'the passwords they were made with are not on this machine');
+    throw new StackError('precondition.secrets-missing', 'the stack’s generated passwords are not on this machine');
   }
   const runCompose = createComposeRunner(run, { ...compose, project, env, profiles: profilesOf(project.file) });
   const known = new Set(project.file.services.map(({ name }) => name));

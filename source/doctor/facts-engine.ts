@@ -19,7 +19,6 @@ export type EngineFactsDependencies = {
   readonly run: RunSubprocess;
   readonly cli: RunSubprocess;
   readonly env: NodeJS.ProcessEnv;
-  /** The active Compose profile. */
   readonly profile: string | null;
   /** `all` is every container on the engine; `containers` are those of the stack. */
   readonly all: readonly ContainerDetails[];
@@ -57,24 +56,21 @@ export async function readEngineFacts(
     project === null ? [] : readDrift({ run, env, compose: await compose, project, containers });
   const [version, info, skew, networks, portsHeld, staleImages, drifted, found] = await Promise.all([
     readOrDefault('the engine’s version', engine.version(), ''),
-    readOrDefault('what the engine says of itself', readEngineInfo(cli), unknownInfo),
+    readOrDefault('the engine’s system information', readEngineInfo(cli), unknownInfo),
     readOrDefault('the engine’s clock', engine.skew(), null),
-    readOrDefault('networks of the engine', networksOf(cli), []),
+    readOrDefault('the engine’s networks', networksOf(cli), []),
     readOrDefault('ports', findHeldPorts(dependencies), []),
     readOrDefault('images', readStaleImages(cli, project, containers), []),
-    readOrDefault('whether the containers are what the compose file says', drift(), []),
+    readOrDefault('whether the containers match the compose file', drift(), []),
     readOrDefault('Compose', compose, undefined),
   ]);
   const stackSubnets = subnetsOf(networks, containers);
   const [disk, rules] = await Promise.all([
-    readOrDefault(
-      'free room where the engine keeps its data',
-      engine.local ? readDiskSpace(info.dataFolder) : resolveNull(),
-      null,
-    ),
-    engine.local ? readOrDefault('address rewriting rules', readStaleRules(run, stackSubnets), []) : [],
+    engine.local ? readOrDefault('the engine’s free disk space', readDiskSpace(info.dataFolder), null) : null,
+    engine.local ? readOrDefault('NAT rules', readStaleRules(run, stackSubnets), []) : [],
   ]);
-  if (rules === null) unread.push('address rewriting rules of this machine: only root may read them (iptables-save)');
+  if (rules === null) unread.push('NAT rules: reading them with iptables-save requires root');
+  const outdated = containers.filter(({ container }) => staleImages.some(({ image }) => image === container.image));
   return {
     engine: {
       version,
@@ -91,7 +87,7 @@ export async function readEngineFacts(
       portsHeld,
       staleImages,
       // A replaced image also makes Compose recreate a container, but that is reported as a stale image.
-      drifted: drifted.filter(({ container }) => !containersUsingImages(staleImages, containers).has(container)),
+      drifted: drifted.filter(({ container }) => !outdated.some((one) => one.container.name === container)),
       staleRules: rules ?? [],
     },
     unread,
@@ -105,33 +101,19 @@ function countOomKills(containers: readonly ContainerDetails[]): EngineFacts['ou
   return Object.fromEntries(kills.filter(([, count]) => count > 0));
 }
 
-const containersUsingImages = (
-  images: EngineFacts['staleImages'],
-  containers: readonly ContainerDetails[],
-): ReadonlySet<string> => {
-  const stale = new Set(images.map(({ image }) => image));
-  return new Set(containers.flatMap(({ container }) => (stale.has(container.image) ? [container.name] : [])));
-};
-
-const resolveNull = async (): Promise<null> => null;
-
 type EngineInfo = { readonly cgroup: string | null; readonly dataFolder: string | null };
 const unknownInfo: EngineInfo = { cgroup: null, dataFolder: null };
 
+/** Reads `docker info` or `podman info`, whose fields differ. */
 async function readEngineInfo(cli: RunSubprocess): Promise<EngineInfo> {
-  const info = await cli(['info', '--format', '{{json .}}']);
-  if (info.exitCode !== 0) throw new StackError('rejected', lastLines(info, 1));
-  return parseInfo(info.stdout);
-}
-
-/** Parses the JSON output of `docker info` or `podman info`. */
-function parseInfo(json: string): EngineInfo {
+  const result = await cli(['info', '--format', '{{json .}}']);
+  if (result.exitCode !== 0) throw new StackError('rejected', lastLines(result, 1));
   const info: {
     CgroupVersion?: string;
     DockerRootDir?: string;
     host?: { cgroupVersion?: string };
     store?: { graphRoot?: string };
-  } = JSON.parse(json);
+  } = JSON.parse(result.stdout);
   const cgroup = info.CgroupVersion ?? info.host?.cgroupVersion?.replace(/^v/, '');
   return { cgroup: cgroup || null, dataFolder: info.DockerRootDir || info.store?.graphRoot || null };
 }
@@ -151,25 +133,18 @@ function nonEngineRoutes(networks: readonly EngineNetwork[]): EngineFacts['route
 async function readDiskSpace(folder: string | null): Promise<{ freeBytes: number; totalBytes: number } | null> {
   if (folder === null) return null;
   const { bavail, blocks, bsize } = await statfs(folder).catch((cause: unknown) => {
-    throw new StackError('not-permitted', `${folder} cannot be looked at`, { cause });
+    throw new StackError('not-permitted.data-directory', `cannot access ${folder}`, { cause });
   });
   return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
 }
 
-/**
- * Finds published ports that another process holds, for the profile's services that are not running. Running and
- * restarting containers are skipped, as they hold their own ports. Without a stack, checks all services.
- */
-async function findHeldPorts({
-  engine,
-  project,
-  profile,
-  all,
-  containers,
-}: EngineFactsDependencies): Promise<EngineFacts['portsHeld']> {
+/** Finds ports that a stopped service needs but another process holds. Without a stack, checks all services. */
+async function findHeldPorts(dependencies: EngineFactsDependencies): Promise<EngineFacts['portsHeld']> {
+  const { engine, project, profile, all, containers } = dependencies;
   if (project === null) return [];
   const services = containers.length === 0 ? project.file.services : servicesOf(project.file, profile);
   const ours = all.filter(({ container }) => container.project === project.name);
+  // Running and restarting containers hold their own ports.
   const starting = ours.filter(({ pid, container }) => pid !== null || container.state === 'restarting');
   const holding = new Set(starting.map(({ container }) => container.service));
   const wanted = services

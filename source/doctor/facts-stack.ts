@@ -12,9 +12,8 @@ export type StackFacts = MemberFactsBySystem & Pick<DoctorFacts, 'lastLines' | '
 type StackFactsDependencies = {
   readonly engine: Engine;
   readonly access: readonly Access[];
-  /** The containers of the stack. */
   readonly details: readonly ContainerDetails[];
-  /** Epoch ms. */
+  /** Returns the current time in epoch ms. */
   readonly now?: () => number;
 };
 
@@ -23,30 +22,21 @@ export const emptyMemberFacts = Object.fromEntries(
   systemNames.map((name) => [name, []]),
 ) as unknown as MemberFactsBySystem;
 
-/**
- * Queries all running members concurrently for the facts that their checks need. Never throws: facts that could not be
- * read are omitted and listed in `unread`.
- */
-export async function readStackFacts({
-  engine,
-  access,
-  details,
-  now = Date.now,
-}: StackFactsDependencies): Promise<StackFacts> {
+/** Queries all running members concurrently for the checks' input. Never throws: failures are listed in `unread`. */
+export async function readStackFacts(dependencies: StackFactsDependencies): Promise<StackFacts> {
+  const { engine, access, details, now = Date.now } = dependencies;
   const unread = createReadFailures();
   const listed = access.flatMap(({ member }) => (member.container === '' ? [member.name] : []));
   if (listed.length > 0) {
-    unread.say(`The machines, logs and configuration files of ${list(listed)}: only their addresses are known`);
+    unread.say(`The host, logs and configuration files of ${list(listed)}: unavailable for members listed by address`);
   }
   const membersOfSystem = (system: string): readonly ExaminedMember[] =>
     access
       .filter(({ member }) => member.system === system)
       .flatMap((connection): ExaminedMember[] => {
         if (connection.member.container === '') return [{ engine, access: connection, details: null }];
-        const memberContainer = details.find(({ container }) => container.name === connection.member.container);
-        return memberContainer?.container.state === 'running'
-          ? [{ engine, access: connection, details: memberContainer }]
-          : [];
+        const own = details.find(({ container }) => container.name === connection.member.container);
+        return own?.container.state === 'running' ? [{ engine, access: connection, details: own }] : [];
       });
   const examine = async ([name, { doctor }]: [string, System]) => {
     const among = membersOfSystem(name);

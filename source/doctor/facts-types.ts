@@ -1,6 +1,7 @@
 import type { SslMode } from '../base/ssl-modes.ts';
 import type { SystemName } from '../base/topology.ts';
 import type { ComposeFile } from '../engine/compose/compose-file.ts';
+import type { EngineNetwork } from '../engine/compose/preflight-network.ts';
 import type { ContainerDetails } from '../engine/types.ts';
 import type { Report } from '../stack/report.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
@@ -15,7 +16,6 @@ export type DoctorFacts = {
   readonly noEngine?: { readonly said: string; readonly advice: string };
   /** The stack's containers. They contain secrets, which only the password checks read; those report names, never values. */
   readonly containers: readonly ContainerDetails[];
-  /** The Compose file that defines the containers. */
   readonly compose: {
     readonly file: ComposeFile;
     /** The shell command that recreates the containers. Absent for the shipped stack. */
@@ -23,7 +23,7 @@ export type DoctorFacts = {
   } | null;
   /** Last log lines of restarting or exited containers, by container name, oldest first. Null if they could not be read. */
   readonly lastLines: Readonly<Record<string, readonly string[] | null>>;
-  /** Absent if the members are unknown. */
+  /** Connections that do not verify the server; absent if the members are unknown. */
   readonly unverified?: readonly UnverifiedConnection[];
   readonly unread: readonly string[];
 } & MemberFactsBySystem;
@@ -31,7 +31,7 @@ export type DoctorFacts = {
 /** A connection to a member that leaves this machine without verifying the server. */
 export type UnverifiedConnection = {
   readonly member: string;
-  /** For example `db1` or `PostgreSQL of db1`. */
+  /** The connection's destination, such as `db1` or `PostgreSQL of db1`. */
   readonly target: string;
   readonly address: string;
   /** Null if no sslmode is set. */
@@ -54,7 +54,7 @@ export type MachineFacts = {
 };
 
 export type EngineFacts = {
-  /** For example `Docker 20.10.24` or `Podman 5.2`. */
+  /** The engine's name and version, such as `Docker 20.10.24` or `Podman 5.2`. */
   readonly version: string;
   readonly local: boolean;
   /** The Compose version. Null if Compose is not installed; undefined if the query timed out. */
@@ -66,11 +66,7 @@ export type EngineFacts = {
   readonly diskTotalBytes: number | null;
   /** The engine's clock minus ours. Containers share their engine's clock: time namespaces do not affect the time of day. */
   readonly skewMs: number | null;
-  readonly networks: readonly {
-    readonly name: string;
-    readonly project: string | null;
-    readonly subnets: readonly string[];
-  }[];
+  readonly networks: readonly Pick<EngineNetwork, 'name' | 'project' | 'subnets'>[];
   /** Subnets of the machine's interfaces and routes, excluding the engine's own. */
   readonly routes: readonly { readonly device: string; readonly cidr: string }[];
   /** The number of OOM-killed processes per container since it started. Containers with none are omitted. */

@@ -59,7 +59,7 @@ export type System<S extends SystemTypes = SystemTypes> = {
   /** Splits the snapshot into this system's named clusters. Omit it if there can only be one. Pure. */
   clusters?(snapshot: Snapshot): readonly Cluster[];
   /** Assesses one cluster: returns its report and the reasons why it is not ok, or null if the stack has none. Pure. */
-  judge(snapshot: Snapshot, below: DependencyAssessments): SystemAssessment<S> | null;
+  judge(snapshot: Snapshot, dependencies: DependencyAssessments): SystemAssessment<S> | null;
   /** How many members can fail at once without an outage. Omit it if failure tolerance does not apply to the system. */
   canLose?(report: S['report']): number;
   /** Returns the current leader, or null if there is none. Omit it if the system has no leader role. */
@@ -80,12 +80,12 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly pane?: SystemPane;
   readonly hearsay?: PeerReports;
   /** Probe factories by name. A probe connects on its first query, and its timeout applies to each query. */
-  readonly probes: { readonly [Question in keyof S['claims']]: () => Promise<OpenProbe<S['claims'][Question]>> };
-  /** Inspects client activity on a member. */
+  readonly probes: { readonly [ProbeName in keyof S['claims']]: () => Promise<OpenProbe<S['claims'][ProbeName]>> };
+  /** Loads the queries that inspect a member's client sessions. */
   readonly clients?: () => Promise<ClientQueries>;
   /** Whether the leader has ever changed. Omit it if clients do not need to follow the leader. */
   readonly hasMoved?: (snapshot: Snapshot) => boolean;
-  /** Subscribes to the system's events for the timeline. It calls `attend` when systems without push events may have changed. */
+  /** Subscribes to the system's events for the timeline. It calls `attend` to request faster polling of other systems. */
   readonly keep?: (emit: EmitPush, attend: () => void) => Promise<EventSubscription>;
   /** Subscribes to the system's own failure detection and election events, which provide the timing of a drill. */
   readonly clock?: (connections: MemberAccessList, emit: EmitPush) => Promise<{ close(): void }>;
@@ -106,10 +106,7 @@ export type System<S extends SystemTypes = SystemTypes> = {
   readonly drills?: () => Promise<DrillSupport>;
 };
 
-/**
- * Undoes one change and reads the state back; safe to run twice. Resolves with a description of what it did, or null if nothing was
- * left to undo. @throws StackError unless the change is confirmed to be undone, which keeps its journal entry
- */
+/** Undoes one change and verifies it; idempotent. Returns what it did, or null if nothing was left. @throws StackError */
 export type RunUndo = (
   step: SystemUndo,
   context: { readonly engine: Engine; readonly access: MemberAccessList },
@@ -144,7 +141,7 @@ export type ProxyWrites = {
    */
   readonly ways: (proxies: readonly RunningMember[], direct: MemberAccessList) => Promise<MemberAccessList>;
   /** Adds the delay of the proxy's health checks and retries to the backend's prediction. If omitted, nothing is added. */
-  readonly predict?: (question: PredictionInput, behind: Prediction) => Prediction;
+  readonly predict?: (input: PredictionInput, backend: Prediction) => Prediction;
   readonly role?: undefined;
   readonly ledger?: undefined;
   readonly beat?: undefined;
@@ -192,7 +189,7 @@ export type SystemRequestContext = {
   readonly note: (source: string, text: string, at: number) => void;
 };
 
-export type OpenProbe<Claim> = (access: Access, timeoutMs: number) => Probe<Claim>;
+export type OpenProbe<Result> = (access: Access, timeoutMs: number) => Probe<Result>;
 
 /** A running member, with the engine and connection needed for further queries such as the doctor's. */
 export type RunningMember = { readonly engine: Engine; readonly access: Access; readonly details: ContainerDetails };
@@ -204,7 +201,7 @@ export type Examination<Facts extends object> = {
   /** Reads extra facts; omit it if the snapshot suffices. Null if unreadable (see `unread`). `among`: all examined members. */
   read?(
     member: ExaminedMember,
-    round: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: ReadFailures },
+    context: { readonly among: readonly ExaminedMember[]; readonly now: number; readonly unread: ReadFailures },
   ): Promise<Facts | null>;
 };
 

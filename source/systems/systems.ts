@@ -14,7 +14,6 @@ export const coreSystems = { etcd, patroni, redis, sentinel };
 /** The registry of all systems, in display order. Systems outside `coreSystems` get a report key only if the stack has them. */
 export const systems = { ...coreSystems, haproxy, pgbouncer };
 
-/** Looks up a system by name. */
 export const systemByName = (name: string): System | undefined => (systems as Readonly<Record<string, System>>)[name];
 
 export const systemTitle = (name: string): string => systemByName(name)?.title ?? name;
@@ -31,7 +30,7 @@ export type BySystem<Of extends Record<Name, unknown>> = {
 type MonitoredMember<Kind extends string, S extends SystemTypes> = ProbedMember<
   S['claims'][Kind & keyof S['claims']]
 > & {
-  readonly [Question in Exclude<keyof S['claims'], Kind>]: Reading<S['claims'][Question]>;
+  readonly [ProbeName in Exclude<keyof S['claims'], Kind>]: Reading<S['claims'][ProbeName]>;
 };
 export type MembersBySystem = { readonly [Kind in Name]: readonly MonitoredMember<Kind, TypesBySystem[Kind]>[] };
 export type ReportsBySystem = { readonly [Kind in Name]: TypesBySystem[Kind]['report'] };

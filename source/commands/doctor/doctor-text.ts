@@ -4,32 +4,27 @@ import { type Colour, hangingIndent, joinBlocks, paint, type TextOptions, wrap }
 
 const colours: Readonly<Record<FindingLine['level'], Colour>> = { bad: 'red', warning: 'yellow' };
 
-/**
- * Formats a diagnosis for `paws-top doctor`: one block per check with findings, a summary, then what could not be
- * checked. Lines wrap at `width` (at least 40), except commands to run. There is no trailing newline.
- */
+/** Formats the output of `paws-top doctor`, without a trailing newline. Commands are never wrapped. */
 export function doctorText(diagnosis: Diagnosis, options: TextOptions): string {
   const { color } = options;
   const width = Math.max(40, options.width);
   const { findings, unread, stack } = diagnosis;
-  const scope = stack === null ? 'the machine; there is no stack here' : `the machine and the stack "${stack}"`;
+  const scope =
+    stack === null ? 'checked this machine only (no stack found)' : `checked this machine and the stack "${stack}"`;
   const lines = [
     ...formatFindings(findings).flatMap((block) => [
       ...block.flatMap((findingLine) => findingLines(findingLine, width, color)),
       '',
     ]),
-    ...wrap(`${formatDiagnosisSummary(diagnosis)}: ${scope}`, width),
-    ...(unread.length === 0 ? [] : ['Not looked at:', ...unread.flatMap((text) => hangingIndent('  - ', text, width))]),
+    ...wrap(`${formatDiagnosisSummary(diagnosis)}; ${scope}`, width),
+    ...(unread.length === 0 ? [] : ['Not checked:', ...unread.flatMap((text) => hangingIndent('  - ', text, width))]),
   ];
   return joinBlocks([lines], options);
 }
 
 function findingLines({ label, level, text, literal }: FindingLine, width: number, color: boolean): string[] {
-  const [first = '', ...rest] = hangingIndent(
-    label === null ? level.padEnd(9) : `  ${label.padEnd(7)}`,
-    text,
-    literal ? Infinity : width,
-  );
+  const prefix = label === null ? level.padEnd(9) : `  ${label.padEnd(7)}`;
+  const [first = '', ...rest] = hangingIndent(prefix, text, literal ? Infinity : width);
   if (label !== null) return [first, ...rest];
   return [`${paint(level, colours[level], color)}${first.slice(level.length)}`, ...rest];
 }

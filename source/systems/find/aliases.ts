@@ -9,10 +9,7 @@ import { withPort } from './ports.ts';
 const loopback = /^(localhost|127\..*|::1|0\.0\.0\.0|::)$/;
 export const isLoopback = (alias: string): boolean => loopback.test(alias);
 
-/**
- * Lists every name and address that others may use for a member, in lower case and without duplicates. Published
- * addresses include the port. `machine` holds the addresses of the host that runs the engine.
- */
+/** Lists every name and address that others may use for a member. `machine` holds the addresses of the engine's host. */
 export function aliasesOf(
   system: SystemName,
   { container, hostname, networks, ports }: ContainerDetails,
@@ -33,9 +30,7 @@ export function aliasesOf(
     ...systems[system].find.names(config),
     ...(isOnHost ? machine : published),
   ];
-  return [
-    ...new Set(names.filter((name) => name !== null && name !== '').map((name) => (name as string).toLowerCase())),
-  ];
+  return [...new Set(names.flatMap((name) => (name ? name.toLowerCase() : [])))];
 }
 
 /** The port that a member listens on, and whether it shares its network namespace with other members. */

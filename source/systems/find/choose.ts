@@ -12,11 +12,7 @@ export type ContainerGroup = {
 /** The project name of the shipped stack, which is preferred in a tie. */
 const ownProject = 'paws';
 
-/**
- * Chooses the stack to monitor: the requested project, or else the one with the most members. Ties go to the shipped
- * stack, then by name. Containers without a project also form a group. A group with no members is only chosen on
- * request.
- */
+/** Chooses the stack to monitor: the requested project, or else the group of containers with the most members. */
 export function chooseStack(all: readonly ContainerDetails[], project: string | null): ContainerGroup {
   const groups = groupsOf(all.filter(({ labels }) => !isOneOff(labels)));
   if (project !== null) return groups.find(({ name }) => name === project) ?? { name: project, containers: [] };
@@ -27,18 +23,17 @@ export function chooseStack(all: readonly ContainerDetails[], project: string | 
   return best ?? { name: '', containers: [] };
 }
 
-function membersIn({ containers }: ContainerGroup): number {
-  return containers.filter(({ role }) => role !== null && role !== 'backend').length;
-}
+const membersIn = ({ containers }: ContainerGroup): number =>
+  containers.filter(({ role }) => role !== null && role !== 'backend').length;
 
 function groupsOf(all: readonly ContainerDetails[]): ContainerGroup[] {
   const known = all.map((details) => ({ details, role: recognise(details) }));
   const byProject = Map.groupBy(known, ({ details }) => details.container.project);
-  const loose = byProject.get(null) ?? [];
+  const standalone = byProject.get(null) ?? [];
   byProject.delete(null);
   const projects = [...byProject].map(([name, containers]) => ({ name: name ?? '', containers }));
   // This group goes last: it is named after its network, so it can have the same name as a real project.
-  return loose.length === 0 ? projects : [...projects, groupWithoutProject(loose)];
+  return standalone.length === 0 ? projects : [...projects, groupWithoutProject(standalone)];
 }
 
 /** Groups the members without a project and the containers on their custom networks, named after the main network. */

@@ -17,15 +17,12 @@ export function assignClusters(
     const isAlone = new Set(peers.map((peer) => configured(peer)?.name ?? null)).size < 2;
     const { standsOn = [] }: System = systems[member.system];
     const storeMembers = members.filter(({ system }) => standsOn.includes(system));
-    const named = storeMembers.filter((storeMember) =>
-      keptBy.some((address) => memberAt([storeMember], address) !== null),
-    );
+    const named = storeMembers.filter((store) => keptBy.some((address) => memberAt([store], address) !== null));
+    const isSubset = named.length > 0 && named.length < storeMembers.length;
     return {
       ...member,
       ...(name === null || isAlone ? {} : { cluster: name }),
-      ...(named.length === 0 || named.length === storeMembers.length
-        ? {}
-        : { keptBy: named.map((storeMember) => storeMember.name) }),
+      ...(isSubset ? { keptBy: named.map((store) => store.name) } : {}),
     };
   });
 }

@@ -2,7 +2,6 @@ import { posix } from 'node:path';
 
 export type ProgramCommand = { readonly program: string; readonly path: string; readonly args: readonly string[] };
 
-/** Removes a `.py` or `.sh` extension from the program name. */
 export const withoutScriptExtension = (command: ProgramCommand): ProgramCommand => ({
   ...command,
   program: command.program.replace(/\.(py|sh)$/, ''),
@@ -32,11 +31,7 @@ const takesUser = new Set(['gosu', 'su-exec']);
 const shells = new Set(['sh', 'bash', 'ash', 'dash', 'zsh']);
 const interpreters = /^(python[\d.]*|perl|ruby)$/;
 
-/**
- * Extracts the commands from a container's argv, looking through init wrappers, entrypoint scripts and `sh -c`, and
- * expanding variables from the container's environment. An entrypoint script counts as one command and its arguments as
- * another, because such scripts conventionally end in `exec "$@"`.
- */
+/** Extracts the commands from a container's argv, looking through init wrappers, entrypoint scripts and `sh -c`. */
 export function commandsOf(argv: readonly string[], env: Readonly<Record<string, string>>): ProgramCommand[] {
   const tokens = unwrap(argv);
   const path = tokens[0];
@@ -55,6 +50,7 @@ export function commandsOf(argv: readonly string[], env: Readonly<Record<string,
     return commandsOf(module === -1 ? withoutOptions(args) : args.slice(module + 1), env);
   }
   const command = { program, path, args };
+  // An entrypoint script conventionally ends in `exec "$@"`, so its arguments are a command too.
   const isScript = /\.sh$|entrypoint|^(run|start|init|launch)$/.test(program);
   return isScript ? [command, ...commandsOf(args, env)] : [command];
 }

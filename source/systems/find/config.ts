@@ -10,7 +10,6 @@ import { cachePerContainerStart } from './start-cache.ts';
 
 /** A member's configuration, from every source that can be read from outside. Contains secrets. */
 export type MemberConfig = {
-  /** Arguments of the member's program. */
   readonly args: readonly string[];
   /** Environment, with the content of `NAME_FILE` under `NAME`. */
   readonly env: Readonly<Record<string, string>>;
@@ -34,10 +33,7 @@ type Configs = ReturnType<typeof cachePerContainerStart<MemberConfig, [Discovery
 /** One cache per system, because a container may run several systems. */
 const configs = new Map<Discovery, Configs>();
 
-/**
- * Reads a member's configuration. The result is cached per container start, once the container is a few seconds old. A
- * missing file counts as not configured. If the engine does not respond, this rejects and the next call retries.
- */
+/** Reads a member's configuration, cached per container start. Rejects if the engine does not respond. */
 export function memberConfig(engine: Engine, details: ContainerDetails, discovery: Discovery): Promise<MemberConfig> {
   const known = configs.get(discovery) ?? cachePerContainerStart(load);
   configs.set(discovery, known);
@@ -50,7 +46,7 @@ export function forgetConfigs(engine: Engine, details: readonly ContainerDetails
 }
 
 /** Returns the configuration from the arguments and environment alone, for when the engine cannot be queried. */
-export function configWithoutFiles(details: Startable, discovery: Discovery): MemberConfig {
+export function configWithoutFiles(details: LaunchDetails, discovery: Discovery): MemberConfig {
   return { args: argsOf(discovery, details, details.env), env: details.env, file: null };
 }
 
@@ -108,10 +104,9 @@ async function certificateIn(
   const cert = files?.cert ?? null;
   if (cert === null) return {};
   const key = files?.key ?? cert;
-  const texts = await Promise.all([read(cert), read(key)]);
-  return texts[0] === null || texts[1] === null
-    ? {}
-    : { [portKind]: { cert: texts[0], key: texts[1], files: { cert, key } } };
+  const [certPem, keyPem] = await Promise.all([read(cert), read(key)]);
+  if (certPem === null || keyPem === null) return {};
+  return { [portKind]: { cert: certPem, key: keyPem, files: { cert, key } } };
 }
 
 async function configFrom(
@@ -132,11 +127,7 @@ async function configFrom(
 }
 
 /** Whether we can skip reading the process's environment, to which an entrypoint may have added variables. */
-const canSkipProcessEnv = (
-  config: MemberConfig,
-  { argv, labels, pid }: ContainerDetails,
-  discovery: Discovery,
-): boolean =>
+const canSkipProcessEnv = (config: MemberConfig, { argv, labels, pid }: ContainerDetails, discovery: Discovery) =>
   discovery.readsEnvironment !== true ||
   pid === null ||
   isShipped(labels) ||
@@ -155,20 +146,18 @@ async function readProcessEnv(
   return own === undefined ? null : environmentOf(engine, container.id, own);
 }
 
-type Startable = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
+type LaunchDetails = Pick<ContainerDetails, 'argv' | 'env' | 'processes'>;
 
 /** Returns the arguments of the member's program, or else of the last command, since an entrypoint forwards its own. */
 function argsOf(
   discovery: Discovery,
-  { argv, processes = [] }: Startable,
-  env: Readonly<Record<string, string>>,
+  { argv, processes = [] }: LaunchDetails,
+  env: LaunchDetails['env'],
 ): readonly string[] {
   const commands = commandsOf(argv, env);
   const running = processes.flatMap((process) => commandsOf(process.argv, {}));
-  return (
-    ([...commands, ...running].find((command) => discovery.runs(withoutScriptExtension(command))) ?? commands.at(-1))
-      ?.args ?? []
-  );
+  const own = [...commands, ...running].find((command) => discovery.runs(withoutScriptExtension(command)));
+  return (own ?? commands.at(-1))?.args ?? [];
 }
 
 /** Expands `$(cat /run/secrets/password)` in a script argument, as the shell would. */

@@ -23,7 +23,6 @@ export type Discovery = {
   names(config: MemberConfig): readonly (string | null)[];
   /** Returns the configured cluster name, and the addresses of the servers that store the cluster's state. */
   cluster?(config: MemberConfig): { readonly name: string | null; readonly keptBy: readonly string[] };
-  /** The default port. */
   readonly port: number;
   /** Paths of client certificates that the member and its PostgreSQL would accept; null if none is required. */
   certificates?(config: MemberConfig): Readonly<Record<'own' | 'postgres', CertificateFiles | null>>;

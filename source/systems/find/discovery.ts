@@ -11,7 +11,7 @@ import {
 import { isShipped } from '../../engine/compose/shipped.ts';
 import type { ConfiguredSettings, ProjectFile, SslSettings } from '../../engine/project-file.ts';
 import type { Access, ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
-import type { System as Finds } from '../system.ts';
+import type { System } from '../system.ts';
 import { systems } from '../systems.ts';
 import { aliasesOf, disambiguateAliases, type MemberNetworkPlacement } from './aliases.ts';
 import { type ContainerGroup, chooseStack } from './choose.ts';
@@ -42,10 +42,7 @@ type Options = {
   readonly said?: ProjectFile | null;
 };
 
-/**
- * Builds the topology and each member's connection details from the engine's containers. Repeated calls are cheap,
- * because configuration is read once per container start. The topology is empty if there is nothing to monitor.
- */
+/** Builds the topology and each member's connection details from the engine's containers. Repeated calls are cheap. */
 export async function discover(
   engine: Engine,
   details: readonly ContainerDetails[],
@@ -54,7 +51,6 @@ export async function discover(
   forgetConfigs(engine, details);
   const group = withoutReplaced(chooseStack(details, project));
   const replicaOf = replicaNamer(group.containers.map(({ details }) => details.container));
-  const members: Member[] = [];
   const found: { readonly details: ContainerDetails; readonly access: Access }[] = [];
   const places = new Map<string, MemberPlacement>();
   const unreadRemote = new Set<string>();
@@ -68,42 +64,36 @@ export async function discover(
       const reached = await resolveAccess(engine, networkOf(details), {
         system: role,
         name: memberName,
-        said: role === main ? listenOverridesOf(said, details) : {},
+        overrides: role === main ? listenOverridesOf(said, details) : {},
         settings: said === null || role !== main ? undefined : serviceConfigOf(said, details)?.settings,
         defaults: said?.ssl,
       });
       if (reached === null) return;
-      const { way, place, isUnreadRemote } = reached;
-      if (isUnreadRemote) unreadRemote.add(memberKey(way.member));
-      found.push({ details, access: way });
-      members.push(way.member);
-      places.set(memberKey(way.member), place);
+      const { access, place, isUnreadRemote } = reached;
+      if (isUnreadRemote) unreadRemote.add(memberKey(access.member));
+      found.push({ details, access });
+      places.set(memberKey(access.member), place);
     }),
   );
   const access = (await inheritCredentials(engine, found)).map((one) =>
     unreadRemote.has(memberKey(one.member)) ? withoutExposedPasswords(one) : one,
   );
   const missing = missingFrom(group, roster);
+  const members = [...found.map(({ access }) => access.member), ...missing.members].sort(bySystemAndName);
   const placeOf = (member: Member) => places.get(memberKey(member)) ?? unknownPlacement;
   const named = assignClusters(
-    disambiguateAliases([...members, ...missing.members].sort(bySystemAndName), placeOf),
+    disambiguateAliases(members, placeOf),
     (member) => places.get(memberKey(member))?.cluster,
   );
   const accessByMember = new Map(access.map((entry) => [memberKey(entry.member), entry]));
+  const present = group.containers.map(({ details: { container }, role }) => ({
+    ...container,
+    ...replicaOf(container),
+    role,
+  }));
+  const containers = [...present, ...missing.containers].sort(byName);
   return {
-    topology: {
-      stack: group.name,
-      profile: roster?.profile ?? null,
-      containers: [
-        ...group.containers.map(({ details: { container }, role }) => ({
-          ...container,
-          ...replicaOf(container),
-          role,
-        })),
-        ...missing.containers,
-      ].sort(byName),
-      members: named,
-    },
+    topology: { stack: group.name, profile: roster?.profile ?? null, containers, members: named },
     access: named.map((member) => ({ ...(accessByMember.get(memberKey(member)) ?? noAccess), member })),
     ...(unreadRemote.size > 0 ? { againMs: rereadAfterMs } : {}),
   };
@@ -129,29 +119,24 @@ const bySystemAndName = (a: Member, b: Member) => (a.system < b.system ? -1 : a.
 async function resolveAccess(
   engine: Engine,
   { details, shared }: NetworkedContainer,
-  {
-    system,
-    name,
-    said,
-    settings,
-    defaults,
-  }: {
+  member: {
     readonly system: SystemName;
     readonly name: string;
-    readonly said: ReturnType<typeof listenOverridesOf>;
+    readonly overrides: ReturnType<typeof listenOverridesOf>;
     readonly settings: ConfiguredSettings | undefined;
     readonly defaults: SslSettings | undefined;
   },
-): Promise<{ readonly way: Access; readonly place: MemberPlacement; readonly isUnreadRemote: boolean } | null> {
-  const { find }: Finds = systems[system];
+): Promise<{ readonly access: Access; readonly place: MemberPlacement; readonly isUnreadRemote: boolean } | null> {
+  const { system, name, overrides, settings, defaults } = member;
+  const { find }: System = systems[system];
   // If a file cannot be read right now, keep the member and only go without its password.
-  const outer = configWithoutFiles(details, find);
-  const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(outer));
+  const fallback = configWithoutFiles(details, find);
+  const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(fallback));
   const found = resolveListenConfig(system, config, shared);
-  const listenConfig = found === null ? null : applyListenOverrides(found, said.own);
-  if (listenConfig === null && config !== outer) return null;
+  const listenConfig = found === null ? null : applyListenOverrides(found, overrides.own);
+  if (listenConfig === null && config !== fallback) return null;
   const own = find.postgres?.(config);
-  const postgres = own === undefined ? undefined : applyListenOverrides(own, said.postgres);
+  const postgres = own === undefined ? undefined : applyListenOverrides(own, overrides.postgres);
   const { machine, local } = engine.hosts?.of(details.container.id) ?? engine;
   const aliases = aliasesOf(system, details, config, [machine.name, 'host.docker.internal', ...machine.addresses]);
   const hasTls = Boolean(listenConfig?.tls);
@@ -160,13 +145,13 @@ async function resolveAccess(
     settings,
     defaults,
     hasTls,
-    servers: config === outer ? await fallbackServerTrust(find, outer) : config.servers,
+    servers: config === fallback ? await fallbackServerTrust(find, fallback) : config.servers,
     // A published port or a tunnel is not the address that the certificate was issued for.
     hostNames: [...new Set([...aliases.map(hostOf), 'localhost', '127.0.0.1'])],
   });
   const isSecured = usesTls(policies.own, hasTls);
   const port = (isSecured && settings?.port === undefined ? listenConfig?.tlsPort : undefined) ?? listenConfig?.port;
-  const way: Access = {
+  const access: Access = {
     member: { name, system, container: details.container.name, aliases },
     endpoint: port === undefined ? null : withPolicy(await endpointOf(engine, details, port), policies.own),
     credentials: listenConfig?.credentials ?? noCredentials,
@@ -185,7 +170,7 @@ async function resolveAccess(
     ...(listenConfig?.told === undefined ? {} : { told: listenConfig.told }),
   };
   const place = { port: listenConfig?.port ?? null, shared, cluster: find.cluster?.(config) };
-  return { way, place, isUnreadRemote: config === outer && !local && !isShipped(details.labels) };
+  return { access, place, isUnreadRemote: config === fallback && !local && !isShipped(details.labels) };
 }
 
 /** While Compose or Swarm replaces a container, the old and the new one briefly coexist. Keeps only the newer one. */
@@ -205,16 +190,13 @@ function withoutReplaced({ name, containers }: ContainerGroup): ContainerGroup {
 }
 
 /** Returns placeholders for the expected services that have no container. */
-function missingFrom(
-  group: ContainerGroup,
-  roster: ExpectedServices | null,
-): { containers: Container[]; members: Member[] } {
+function missingFrom(group: ContainerGroup, roster: ExpectedServices | null) {
   const present = new Set(group.containers.map(({ details }) => details.container.service));
   const absent = (roster?.expected ?? []).filter(({ service }) => !present.has(service));
   const nameOf = (service: string) => `${group.name}-${service}-1`;
   return {
     containers: absent.map(({ service, role }) => missingContainer(nameOf(service), service, group.name, role)),
-    members: absent.flatMap(({ service, role }) =>
+    members: absent.flatMap(({ service, role }): Member[] =>
       role === null || role === 'backend'
         ? []
         : [{ name: service, system: role, container: nameOf(service), aliases: [service.toLowerCase()] }],

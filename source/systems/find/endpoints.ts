@@ -1,10 +1,7 @@
 import { tunnelTo } from '../../engine/tunnel.ts';
 import type { ContainerDetails, Endpoint, Engine } from '../../engine/types.ts';
 
-/**
- * Chooses how to reach a container's port: through its published port, else its address if that is routable, else a
- * tunnel through the engine. Null if there is no route, as for a stopped container that publishes nothing.
- */
+/** Reaches a container's port through its published port, else its address, else a tunnel. Null if there is no route. */
 export async function endpointOf(engine: Engine, details: ContainerDetails, port: number): Promise<Endpoint | null> {
   const own = engine.hosts?.of(details.container.id) ?? engine;
   if (engine.swarm?.has(details.container.id)) {

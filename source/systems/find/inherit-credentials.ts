@@ -6,10 +6,7 @@ import { fallbackOnStackError, memberConfig } from './config.ts';
 
 type DiscoveredMember = { readonly details: ContainerDetails; readonly access: Access };
 
-/**
- * Fills in missing passwords from other members' configuration: a Redis replica or a Sentinel has the password of its
- * master, and a Patroni member has the PostgreSQL password of its peers.
- */
+/** Fills in missing passwords from other members' configuration, such as a Redis master's from its replicas. */
 export async function inheritCredentials(
   engine: Engine,
   found: readonly DiscoveredMember[],
@@ -21,20 +18,17 @@ export async function inheritCredentials(
       const config = await memberConfig(engine, details, find).catch(fallbackOnStackError(null));
       return {
         access,
-        lent: config === null ? [] : (find.knows?.(config) ?? []),
+        known: config === null ? [] : (find.knows?.(config) ?? []),
         cluster: config === null ? null : (find.cluster?.(config).name ?? null),
       };
     }),
   );
-  const inheritable = entries.flatMap((one) => one.lent);
+  const inheritable = entries.flatMap((one) => one.known);
   return entries.map(({ access, cluster }) => {
     const { member, credentials, postgres } = access;
     const peers = entries.filter((one) => one.access.member.system === member.system);
-    const isMember = (address: string) =>
-      memberAt(
-        peers.map((peer) => peer.access.member),
-        address,
-      ) === member;
+    const peerMembers = peers.map((peer) => peer.access.member);
+    const isMember = (address: string) => memberAt(peerMembers, address) === member;
     const own = inheritable.find(({ system, at }) => system === member.system && at.some(isMember));
     // Only inherit within a cluster, because each cluster has its own superuser.
     const peerPostgres = peers.find(

@@ -15,27 +15,25 @@ import { usesTls, withPolicy } from './ssl-policy.ts';
 
 /** Builds a stack from a member list file. Resolves host names, as members refer to peers by IP. @throws StackError `usage` */
 export async function listedStack({ stack, systems: listed, ssl }: ProjectFile): Promise<Discovered> {
-  const found = await Promise.all(
-    systemNames.flatMap((system) =>
-      (listed[system]?.members ?? []).map((one) =>
-        accessOfListedMember(system, one, listed[system]?.settings ?? {}, ssl),
-      ),
-    ),
-  );
+  const accessOfSystem = (system: Name) =>
+    (listed[system]?.members ?? []).map((one) =>
+      accessOfListedMember(system, one, listed[system]?.settings ?? {}, ssl),
+    );
+  const found = await Promise.all(systemNames.flatMap(accessOfSystem));
   const isOneHost = new Set(found.map(({ host }) => host)).size === 1;
   const places = new Map(
-    found.map(({ way, host, port }) => [
-      way.member,
-      { port, shared: false, loopbacks: loopbacksOf([host, ...way.member.aliases], isOneHost) },
+    found.map(({ access, host, port }) => [
+      access.member,
+      { port, shared: false, loopbacks: loopbacksOf([host, ...access.member.aliases], isOneHost) },
     ]),
   );
   const members = disambiguateAliases(
-    found.map(({ way }) => way.member),
+    found.map(({ access }) => access.member),
     (member) => places.get(member) ?? { port: null, shared: false },
   );
   return {
     topology: { stack, profile: null, containers: [], members: members.toSorted(byName) },
-    access: found.map(({ way }, index) => ({ ...way, member: members[index] ?? way.member })),
+    access: found.map(({ access }, index) => ({ ...access, member: members[index] ?? access.member })),
   };
 }
 
@@ -52,19 +50,22 @@ async function accessOfListedMember(
   { name, host, ...configured }: ConfiguredSystem['members'][number],
   settings: ConfiguredSettings,
   defaults: SslSettings | undefined,
-): Promise<{ readonly way: Access; readonly host: string; readonly port: number }> {
+): Promise<{ readonly access: Access; readonly host: string; readonly port: number }> {
   const { find }: System = systems[system];
   const port = configured.port ?? settings.port ?? find.port;
   const endpoint: Endpoint = { via: 'address', host, port };
   const resolved = isIP(host) > 0 ? [] : await lookup(host, { all: true }).catch(() => []);
-  const aliases = [name, host, withPort(host, port), ...resolved.map((one) => one.address)].map((one) =>
-    one.toLowerCase(),
-  );
-  const member: Member = { name, system, container: '', aliases: [...new Set(aliases)] };
+  const aliases = [name, host, withPort(host, port), ...resolved.map((one) => one.address)];
+  const member: Member = {
+    name,
+    system,
+    container: '',
+    aliases: [...new Set(aliases.map((one) => one.toLowerCase()))],
+  };
   const { postgres = {} } = settings;
   const hasTls = settings.tls ?? configured.tls;
   const policies = await memberPolicies({ find, settings, defaults, hasTls, servers: 'unknown', hostNames: [host] });
-  const way: Access = {
+  const access: Access = {
     member,
     endpoint: withPolicy(endpoint, policies.own),
     credentials: credentialsOf(settings),
@@ -78,5 +79,5 @@ async function accessOfListedMember(
           },
     tls: usesTls(policies.own, hasTls),
   };
-  return { way, host, port };
+  return { access, host, port };
 }

@@ -10,7 +10,7 @@ type PolicyInput = {
   /** `settings` is the member's entry in the project file; `defaults` is that file's top level. */
   readonly settings: ConfiguredSettings | undefined;
   readonly defaults: SslSettings | undefined;
-  /** Whether its own port has TLS. */
+  /** Whether the member's own port has TLS. */
   readonly hasTls: boolean;
   /** TLS settings from the member's configuration. `unknown`: it has no container, so a given CA implies PostgreSQL TLS. */
   readonly servers: ServerTrust | undefined | 'unknown';
@@ -19,7 +19,7 @@ type PolicyInput = {
 
 export type MemberPolicies = Readonly<Record<'own' | 'postgres', SslPolicy | undefined>>;
 
-/** The policies for a member's own port and for its PostgreSQL, which inherits the member's settings. @throws StackError `usage` */
+/** Returns the TLS policies for a member's own port and for its PostgreSQL server. @throws StackError `usage` */
 export async function memberPolicies(subject: PolicyInput): Promise<MemberPolicies> {
   const { find, settings, defaults, hasTls, servers, hostNames } = subject;
   const found = servers === 'unknown' ? { own: { ca: undefined }, postgres: { ca: undefined } } : servers;

@@ -3,10 +3,7 @@ import type { ContainerDetails } from '../../engine/types.ts';
 /** A container with its effective network settings, and whether other containers share its addresses. */
 export type NetworkedContainer = { readonly details: ContainerDetails; readonly shared: boolean };
 
-/**
- * Resolves shared network namespaces (`network_mode: service:…`, a pod). A container in another container's namespace
- * has no address of its own, so it gets that container's addresses and published ports.
- */
+/** Gives a container in another container's network namespace the addresses and published ports of that container. */
 export function networksOf(all: readonly ContainerDetails[]): (details: ContainerDetails) => NetworkedContainer {
   const ownerOf = ({ container: { network = '' } }: ContainerDetails): ContainerDetails | undefined => {
     const ownerRef = /^container:(.+)$/.exec(network)?.[1];

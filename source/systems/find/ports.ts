@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 
-/** The port of `host:port`, `[::]:port`, `http://host:port`, or of a bare number. */
+/** Returns the port of `host:port`, `[::]:port`, `http://host:port`, or of a bare number. */
 export function portOf(text: string | null | undefined): number | null {
   const match = /(?:^|:)(\d{1,5})(?:\/.*)?$/.exec((text ?? '').trim());
   return match === null ? null : Number(match[1]);

@@ -63,7 +63,7 @@ function projectFilesOf(
   if (owner === undefined && containers.some(usesCurrentFolder)) return [...beside, current];
   const reason =
     owner === undefined
-      ? `the watched stack reads its file from ${[...folders].join(', ')}`
+      ? `the monitored stack reads its project file from ${[...folders].join(', ')}`
       : `it belongs to the project "${owner.container.project}"`;
   warnOnce(sanitizeLine(`${current} is ignored: ${reason}`));
   return beside;
@@ -93,26 +93,23 @@ export function warnOfUnknownServices(
   const names = [...new Set([...declared, ...containers.map(({ container }) => container.service ?? container.name)])];
   for (const name of Object.keys(services)) {
     if (names.includes(name) || containers.some(({ container }) => container.name === name)) continue;
-    const problem = sanitizeLine(`there is no service "${name}"${suggest(name, names)}`);
+    const problem = sanitizeLine(`unknown service "${name}"${suggest(name, names)}`);
     warnOnce(describeService?.(name, problem) ?? problem);
   }
 }
 
-/**
- * Labels containers with the system that the project file assigns to them. A container already recognised as that
- * system is left alone, because discovery may know more about it and it may run several systems.
- */
+/** Labels containers with the system that the project file assigns to them. */
 export const withConfiguredLabels = (
   configured: ProjectFile,
   containers: readonly ContainerDetails[],
 ): readonly ContainerDetails[] =>
   containers.map((details) => {
     const system = serviceConfigOf(configured, details)?.system ?? null;
+    // A label would hide other systems that run in an already recognised container.
     if (system === null || system === recognise(details)) return details;
     return { ...details, labels: { ...details.labels, [systemLabel]: system } };
   });
 
-/** Returns the members that the project file lists by address. */
 export async function listedMembersOf(file: ProjectFile): Promise<Discovered> {
   const found = await (await import('./listed.ts')).listedStack(file);
   if (file.systems.patroni === undefined || file.systems.patroni.settings.postgres?.port !== undefined) return found;
@@ -142,10 +139,7 @@ export function listenOverridesOf(
   const settings = configured === null ? undefined : serviceConfigOf(configured, details)?.settings;
   if (settings === undefined) return {};
   const { postgres } = settings;
-  return {
-    own: toListenOverrides(settings),
-    ...(postgres === undefined ? {} : { postgres: toListenOverrides(postgres) }),
-  };
+  return { own: toListenOverrides(settings), ...(postgres && { postgres: toListenOverrides(postgres) }) };
 }
 
 type ListenOverrides = {
@@ -158,10 +152,7 @@ const toListenOverrides = ({ port, tls, database, user, password }: ConfiguredSe
   ...(port === undefined ? {} : { port }),
   ...(tls === undefined ? {} : { tls }),
   ...(database === undefined ? {} : { database }),
-  credentials: {
-    ...(user === undefined ? {} : { username: user }),
-    ...(password === undefined ? {} : { password }),
-  },
+  credentials: { ...(user === undefined ? {} : { username: user }), ...(password === undefined ? {} : { password }) },
 });
 
 /** Applies the project file's overrides to discovered settings. */

@@ -14,10 +14,7 @@ type Recognisable = Pick<ContainerDetails, 'argv' | 'env' | 'labels' | 'ports'> 
   readonly processes?: readonly Process[];
 };
 
-/**
- * Identifies a container's system from its program, else its image and environment, else its ports, but never from its
- * name. Null if it is none of the monitored systems, although it may support one (an exporter, a console).
- */
+/** Identifies a container's system by its program, image, environment or ports, never by its name. Null if none. */
 export function recognise(details: Recognisable): ContainerRole {
   const definite = definiteRoleOf(details);
   if (definite !== undefined) return definite;
@@ -46,12 +43,11 @@ export function definiteRoleOf({ argv, env, labels, processes = [] }: Recognisab
   const started = commands.map(byProgram).find((name) => name !== undefined);
   if (started !== undefined) return started;
   if (commands.some(isNonMember)) return null;
-  return mainOf(
-    processes.flatMap((process) =>
-      commandsOf(process.argv, {}).flatMap((one) => byProgram(withoutScriptExtension(one)) ?? []),
-    ),
-  );
+  return mainOf(systemsRunBy(processes.flatMap((process) => commandsOf(process.argv, {}))));
 }
+
+const systemsRunBy = (commands: readonly ProgramCommand[]): readonly Name[] =>
+  commands.flatMap((command) => byProgram(withoutScriptExtension(command)) ?? []);
 
 /** Lists the other systems in the same container, such as a Sentinel next to Redis or an etcd next to Patroni. */
 export function colocatedSystems(
@@ -60,9 +56,7 @@ export function colocatedSystems(
 ): readonly Name[] {
   if (main === null || main === 'backend' || labels[systemLabel] !== undefined) return [];
   const commands = [...commandsOf(argv, env), ...processes.flatMap((process) => commandsOf(process.argv, {}))];
-  return [...new Set(commands.flatMap((command) => byProgram(withoutScriptExtension(command)) ?? []))].filter(
-    (name) => name !== main,
-  );
+  return [...new Set(systemsRunBy(commands))].filter((name) => name !== main);
 }
 
 /** Picks the main system of a container: a database rather than its proxy, Patroni rather than its etcd. */
@@ -73,16 +67,12 @@ function mainOf(found: readonly Name[]): Name | undefined {
   return dependent ?? own[0] ?? found[0];
 }
 
-/**
- * Whether the container's processes are known and it has run long enough for any startup script to finish waiting.
- * False for a stopped container, which may have crashed at startup.
- */
+/** Whether the container's processes are known and any startup script has had time to finish. False once it stops. */
 const runsOther = ({ processes = [], container: { startedAt = null } }: Recognisable): boolean =>
   processes.length > 0 && startedAt !== null && !isRecentlyStarted({ startedAt });
 
-function isRole(label: string): label is NonNullable<ContainerRole> {
-  return label === 'backend' || (systemNames as readonly string[]).includes(label);
-}
+const isRole = (label: string): label is NonNullable<ContainerRole> =>
+  label === 'backend' || (systemNames as readonly string[]).includes(label);
 
 /** Returns the last matching system, because a later one may support an earlier one and match its keywords too. */
 const findLastSystem = (is: (find: Discovery) => boolean): Name | undefined =>
@@ -126,12 +116,8 @@ const helperKeywords = new Set(
 
 /** Splits an image name into keywords, without the project prefix of an image that Compose built (`PROJECT-service`). */
 function keywordsOf(image: string, project: string | null = null): string[] {
-  const name =
-    image
-      .replace(/@.*$/, '')
-      .replace(/:[^/:]*$/, '')
-      .split('/')
-      .pop() ?? '';
+  const repository = image.replace(/@.*$/, '').replace(/:[^/:]*$/, '');
+  const name = repository.split('/').pop() ?? '';
   const own = project !== null && /^[-_]/.test(name.slice(project.length)) && name.startsWith(project);
   const words = (own ? name.slice(project.length + 1) : name).toLowerCase().split(/[-_.]+/);
   return words.map((keyword) => keyword.replace(/\d+$/, '')); // patroni1 → patroni

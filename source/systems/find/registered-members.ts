@@ -11,10 +11,7 @@ type MemberRegistration = Pick<ContainerDetails, 'env' | 'labels'> & { readonly 
 /** Members by name. Entries are kept, because a dead member's key expires and etcd may be unreachable. */
 const registrations = new Map<string, MemberRegistration>();
 
-/**
- * Finds unidentified containers that a system has registered as members, and gives each the environment and label that
- * identify it. Returns all containers, or null if there are no such members.
- */
+/** Labels the unidentified containers that a system lists as members. Returns all containers, or null if none matches. */
 export async function withRegisteredMembers(
   all: readonly ContainerDetails[],
   access: readonly Access[],
@@ -24,11 +21,7 @@ export async function withRegisteredMembers(
     (details) => definiteRoleOf(details) === undefined && !known.has(details.container.name),
   );
   if (unidentified.length === 0) return null;
-  const candidates = unidentified.map((details) => ({
-    name: details.container.name,
-    aliases: namesOf(details),
-    details,
-  }));
+  const candidates = unidentified.map((one) => ({ name: one.container.name, aliases: namesOf(one), details: one }));
   const lists = systemNames.map(async (system) => {
     const members = (await (systems[system] as System).find.members?.(access)) ?? [];
     return members.map((member) => ({ ...member, labels: { [systemLabel]: system } }));
@@ -38,18 +31,13 @@ export async function withRegisteredMembers(
     if (details !== undefined)
       registrations.set(`${labels[systemLabel]} ${name}`, { container: details.container.id, env, labels });
   }
-  const registrationById = new Map(
-    [...registrations.values()].map((registration) => [registration.container, registration]),
-  );
+  const registrationById = new Map([...registrations.values()].map((one) => [one.container, one]));
   if (!unidentified.some(({ container }) => registrationById.has(container.id))) return null;
   return all.map((details) => {
     const registration = registrationById.get(details.container.id);
     if (registration === undefined || !unidentified.includes(details)) return details;
-    return {
-      ...details,
-      env: { ...registration.env, ...details.env },
-      labels: { ...details.labels, ...registration.labels },
-    };
+    const { env, labels } = registration;
+    return { ...details, env: { ...env, ...details.env }, labels: { ...details.labels, ...labels } };
   });
 }
 

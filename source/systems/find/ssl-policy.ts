@@ -11,11 +11,11 @@ type Env = Readonly<Record<string, string | undefined>>;
 
 /** The TLS-related facts about one of a member's ports. */
 export type PortTlsConfig = {
-  /** Whether its configuration turns TLS on. */
+  /** Whether the member's configuration enables TLS on this port. */
   readonly hasTls: boolean;
   /** The CAs (PEM) in the member's own configuration that verify the server; empty if they could not be read. */
   readonly ca?: readonly string[] | undefined;
-  /** The entries of the project file that apply to it, the most specific first. */
+  /** The entries of the project file that apply to this port, the most specific first. */
   readonly settings: readonly (SslSettings | undefined)[];
   /** The project file's top level. */
   readonly defaults?: SslSettings | undefined;
@@ -56,7 +56,10 @@ function modeWithCa(mode: SslMode, rootCert: string | undefined, chosen: SslMode
   if (rootCert !== 'system') return mode === 'require' ? 'verify-ca' : mode;
   // Anyone can get a certificate from a public CA, so libpq refuses this too (manual, "sslrootcert").
   if (chosen === undefined || chosen === 'verify-full') return 'verify-full';
-  throw new StackError('usage', `sslmode "${chosen}" is too weak for sslrootcert "system": use verify-full`);
+  throw new StackError(
+    'usage.weak-sslmode',
+    `sslmode "${chosen}" is too weak for sslrootcert "system": use verify-full`,
+  );
 }
 
 const settingsFrom = (mode: string | undefined, rootCert: string | undefined, name: string): SslSettings => ({
@@ -69,13 +72,16 @@ async function readRootCert(path: string): Promise<string> {
   if (path === 'system') return path;
   const text = await (await import('../../engine/text-file.ts')).readText(path).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
-    throw new StackError('usage', `sslrootcert: ${error.message}`, { cause: error.cause });
+    throw new StackError('usage.unreadable-ca-file', `sslrootcert: ${error.message}`, { cause: error.cause });
   });
   if (parseCertificates(text).length > 0) return text;
-  throw new StackError('usage', `sslrootcert: ${path} contains no certificate; give a CA file in PEM format`);
+  throw new StackError(
+    'usage.invalid-ca-file',
+    `sslrootcert: ${path} contains no certificate; use a CA file in PEM format`,
+  );
 }
 
-/** The certificates in a PEM text; keys and damaged entries are skipped. */
+/** Parses the certificates in PEM text; keys and damaged entries are skipped. */
 export function parseCertificates(text: string): readonly X509Certificate[] {
   return (text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []).flatMap((pem) => {
     try {
@@ -93,10 +99,7 @@ export const withPolicy = (endpoint: Endpoint | null, ssl: SslPolicy | undefined
 export const usesTls = (ssl: SslPolicy | undefined, hasTls: boolean): boolean =>
   ssl === undefined ? hasTls : requiresTls(ssl.mode) || (hasTls && ssl.mode !== 'disable');
 
-/**
- * Sets the SSL policy for a proxy port that forwards TCP to any of these PostgreSQL servers. The policy accepts every
- * certificate that is valid for one of the servers, and also the proxy's own host names.
- */
+/** Makes a proxy's TCP port accept any certificate that is valid for one of these servers, or for the proxy's names. */
 export function withProxySslPolicy(
   endpoint: Endpoint | null,
   proxy: Access,

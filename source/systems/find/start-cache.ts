@@ -10,10 +10,7 @@ const settledAfterMs = 15_000;
 export const isRecentlyStarted = ({ startedAt }: Pick<ContainerDetails['container'], 'startedAt'>): boolean =>
   startedAt !== null && Date.now() - startedAt < settledAfterMs;
 
-/**
- * Caches a value per container start; it is reloaded until the container is a few seconds old. A failed load is retried
- * on the next call, and until then the previous value for the same start is used.
- */
+/** Caches a value per container start, reloading it until the container settles. A failed reload keeps the old value. */
 export function cachePerContainerStart<T, More extends readonly unknown[]>(
   load: (engine: Engine, details: ContainerDetails, ...more: More) => Promise<T>,
   waits = { settledAfterMs, rereadAfterMs: 2_000 },
@@ -42,7 +39,6 @@ export function cachePerContainerStart<T, More extends readonly unknown[]>(
       known.set(id, { startedAt, readAt: now, value });
       return value;
     },
-    /** Drops the entries of containers that no longer exist. */
     keepOnly(engine: Engine, details: readonly ContainerDetails[]): void {
       const ids = new Set(details.map(({ container }) => container.id));
       const known = all.get(engine);

@@ -1,4 +1,3 @@
-import { StackError } from '../../base/errors.ts';
 import { systemLabel } from '../../base/topology.ts';
 import {
   type ComposeFile,
@@ -12,6 +11,7 @@ import { isShipped } from '../../engine/compose/shipped.ts';
 import type { ProjectFile } from '../../engine/project-file.ts';
 import type { ContainerDetails, Discovered, Engine } from '../../engine/types.ts';
 import { chooseStack } from './choose.ts';
+import { fallbackOnStackError } from './config.ts';
 import { discover, type ExpectedServices } from './discovery.ts';
 import { graphsOf } from './graphs.ts';
 import { hasPendingMembers, processRecheckMs, withProcessLists } from './process-lists.ts';
@@ -27,15 +27,13 @@ import { withRegisteredMembers } from './registered-members.ts';
 
 type SurveyOptions = {
   readonly project: string | null;
+  /** Do not wait for files that only Compose can parse; request another survey instead. */
   readonly hurried?: boolean;
   /** Replaces the current directory, as in `loadProjectConfig`. */
   readonly folder?: string | null;
 };
 
-/**
- * Runs discovery, taking the expected services from the containers' compose files if those are readable from here. With
- * `hurried`, it does not wait for files that only Compose can parse, and requests another survey instead.
- */
+/** Runs discovery, taking the expected services from the containers' compose files if those are readable. */
 export async function survey(
   engine: Engine,
   listed: readonly ContainerDetails[],
@@ -46,32 +44,32 @@ export async function survey(
   const chosen = chooseStack(inspected, wanted);
   const watched = chosen.containers.map((entry) => entry.details);
   // If no stack was recognised, a project file may still define one.
-  const said = await loadProjectConfig(watched.length > 0 || wanted !== null ? watched : inspected, inspected, folder);
-  const details = said === null ? inspected : withConfiguredLabels(said, inspected);
+  const projectFile = await loadProjectConfig(
+    watched.length > 0 || wanted !== null ? watched : inspected,
+    inspected,
+    folder,
+  );
+  const details = projectFile === null ? inspected : withConfiguredLabels(projectFile, inspected);
   // Labels from the project file must not change which stack is chosen.
-  const project = said === null || chosen.name === '' ? wanted : chosen.name;
-  const { containers } = said === null ? chosen : chooseStack(details, project);
+  const project = projectFile === null || chosen.name === '' ? wanted : chosen.name;
+  const { containers } = projectFile === null ? chosen : chooseStack(details, project);
   const own = containers.map((entry) => entry.details);
   // Skip this with several hosts, because each has its own compose file.
   const composeLoad = engine.hosts === undefined ? await loadComposeFor(own) : null;
-  const known = composeLoad?.known ?? (hurried ? undefined : await composeLoad?.asked);
+  const known = composeLoad?.known ?? (hurried ? undefined : await composeLoad?.parsed);
   const isComposePending = composeLoad !== null && known === undefined;
-  if (said !== null && own.length > 0 && !isComposePending) {
-    warnOfUnknownServices(said, own, known?.file.services.map(({ name }) => name) ?? []);
+  if (projectFile !== null && own.length > 0 && !isComposePending) {
+    warnOfUnknownServices(projectFile, own, known?.file.services.map(({ name }) => name) ?? []);
   }
-  const options = { project, said, roster: known ? expectedServicesFrom(known, own, said) : null };
+  const options = { project, said: projectFile, roster: known ? expectedServicesFrom(known, own, projectFile) : null };
   const discovered = await discover(engine, details, options);
   const named = await withRegisteredMembers(own, discovered.access);
   const found = named === null ? discovered : await discover(engine, named, options);
-  const again = isComposePending
-    ? { againMs: composeRetryMs }
-    : hasPendingMembers(own)
-      ? { againMs: processRecheckMs }
-      : {};
+  const againMs = isComposePending ? composeRetryMs : hasPendingMembers(own) ? processRecheckMs : null;
   const shipped = own.some(({ labels }) => isShipped(labels));
-  const all = said === null ? found : await withListedMembers(found, said);
+  const all = projectFile === null ? found : await withListedMembers(found, projectFile);
   const topology = { ...all.topology, ...(shipped ? await graphsOf(engine, listed, all.topology.stack) : {}) };
-  return { ...all, topology, ...again, ...(shipped ? { shipped: true } : {}) };
+  return { ...all, topology, ...(againMs === null ? {} : { againMs }), ...(shipped ? { shipped: true } : {}) };
 }
 
 /** Compose takes about 100 ms to parse a project. */
@@ -82,76 +80,66 @@ type ParsedCompose = { readonly file: ComposeFile; readonly active: readonly str
 function expectedServicesFrom(
   { file, active }: ParsedCompose,
   containers: readonly ContainerDetails[],
-  said: ProjectFile | null,
+  projectFile: ProjectFile | null,
 ): ExpectedServices {
   const existing = containers.flatMap(({ container }) => container.service ?? []);
   const { profile, expected } = rosterOf(file, existing, active);
   const labelsOf = ({ name, labels }: ComposeService) => {
-    const system = said?.services[name]?.system;
+    const system = projectFile?.services[name]?.system;
     return system == null ? labels : { ...labels, [systemLabel]: system };
   };
-  return {
-    profile,
-    expected: expected.map((service) => ({
-      service: service.name,
-      role: roleOf({ ...service, labels: labelsOf(service) }),
-    })),
-  };
+  const roles = expected.map((one) => ({ service: one.name, role: roleOf({ ...one, labels: labelsOf(one) }) }));
+  return { profile, expected: roles };
 }
 
 /** `known` is set once parsed. It is null if the files are unreadable; then only observed services are expected. */
-type ComposeLoad = { known?: ParsedCompose | null; readonly asked: Promise<ParsedCompose | null> };
+type ComposeLoad = { known?: ParsedCompose | null; readonly parsed: Promise<ParsedCompose | null> };
 const composeLoads = new Map<string, Promise<ComposeLoad>>();
 
 /** Reads the compose files once per config hash, because later edits do not affect the containers that already exist. */
 async function loadComposeFor(containers: readonly ContainerDetails[]): Promise<ComposeLoad | null> {
-  const made = containers.find(({ labels }) => composeFilesFromLabels(labels) !== null);
-  const files = made && composeFilesFromLabels(made.labels);
+  const fromCompose = containers.find(({ labels }) => composeFilesFromLabels(labels) !== null);
+  const files = fromCompose && composeFilesFromLabels(fromCompose.labels);
   if (!files) return null;
   const hashes = containers.map(({ labels }) => labels['com.docker.compose.config-hash']);
   const key = JSON.stringify([files, ...new Set(hashes.toSorted())]);
-  const reading = composeLoads.get(key) ?? loadCompose(files, made.container.project);
+  const reading = composeLoads.get(key) ?? loadCompose(files, fromCompose.container.project);
   composeLoads.set(key, reading);
   return reading;
 }
 
 async function loadCompose(files: ComposeFiles, project: string | null): Promise<ComposeLoad> {
-  const unreadable = { known: null, asked: Promise.resolve(null) };
+  const unreadable = { known: null, parsed: Promise.resolve(null) };
   try {
     const { texts, defaults } = await readComposeFiles(files, process.env);
     const active = (defaults.COMPOSE_PROFILES ?? '').split(',').filter(Boolean);
     const [text = '', ...more] = texts;
     if (!texts.some(needsComposeToResolve)) {
       const file = parseComposeFile(text, { ...defaults, ...process.env }, more);
-      return file === null ? unreadable : { known: { file, active }, asked: Promise.resolve({ file, active }) };
+      return file === null ? unreadable : { known: { file, active }, parsed: Promise.resolve({ file, active }) };
     }
-    const asked = import('../../engine/compose/compose.ts')
+    const parsed = import('../../engine/compose/compose.ts')
       .then(({ openComposeProject }) => openComposeProject({ project, composeFile: files, env: process.env }))
-      .then(({ file }) => ({ file, active }), nullOnStackError);
-    const reading: ComposeLoad = { asked };
-    void asked.then((known) => {
+      .then(({ file }) => ({ file, active }), fallbackOnStackError(null));
+    const reading: ComposeLoad = { parsed };
+    void parsed.then((known) => {
       reading.known = known;
     });
     return reading;
   } catch (error) {
-    nullOnStackError(error);
-    return unreadable;
+    // The files are on another machine, deleted or invalid. The doctor reports those problems.
+    return fallbackOnStackError(unreadable)(error);
   }
 }
 
-/** Returns null if the files are on another machine, deleted or invalid. The doctor reports those problems. */
-function nullOnStackError(error: unknown): null {
-  if (error instanceof StackError) return null;
-  throw error;
-}
-
 /** Identifies the role of a Compose service, whether or not it has a container. */
-export function roleOf(service: ComposeService): ReturnType<typeof recognise> {
-  return recognise({
-    argv: service.argv,
-    env: service.environment,
-    labels: service.labels,
-    ports: service.ports,
-    container: { image: service.image ?? service.name },
-  });
+export function roleOf({
+  name,
+  image,
+  argv,
+  environment,
+  labels,
+  ports,
+}: ComposeService): ReturnType<typeof recognise> {
+  return recognise({ argv, env: environment, labels, ports, container: { image: image ?? name } });
 }

@@ -22,27 +22,28 @@ const adminActionSpecs: readonly AdminActionSpec[] = [
   {
     id: 'haproxy.drain',
     label: 'Drain a server',
-    does: 'Sends a server no new sessions; those that it has go on.',
+    does: 'Stops sending new sessions to a server; its open sessions continue.',
     action: 'drain',
-    effect: (server, sessions) => `${server} gets no new sessions; its ${sessions} go on until they end by themselves.`,
+    effect: (server, sessions) =>
+      `${server} gets no new sessions. Open sessions (${sessions} now) continue until they end.`,
     result: 'gets no new sessions',
   },
   {
     id: 'haproxy.maintenance',
-    label: 'Server off',
-    does: 'Puts a server into maintenance: no sessions, and no checks.',
+    label: 'Disable server',
+    does: 'Puts a server into maintenance mode, with no new sessions and no health checks.',
     action: 'maint',
     effect: (server, sessions) =>
-      `${server} gets nothing, whatever its check says; its ${sessions} sessions end where HAProxy is told to end them.`,
+      `${server} gets no new sessions, even if it is healthy. Open sessions (${sessions} now) are closed only if HAProxy is configured to close them.`,
     result: 'is in maintenance',
   },
   {
     id: 'haproxy.ready',
-    label: 'Server back',
-    does: 'Ends draining and maintenance: the check decides again.',
+    label: 'Enable server',
+    does: 'Ends draining or maintenance, so that the server gets sessions whenever it passes its health check.',
     action: 'ready',
-    effect: (server) => `${server} gets sessions again as soon as it passes its check.`,
-    result: 'is checked again',
+    effect: (server) => `${server} gets sessions again as soon as it passes its health check.`,
+    result: 'is enabled again',
   },
 ];
 
@@ -64,7 +65,7 @@ const serverNameOf = ({ route, server }: BackendServer): ServerName => ({ backen
 async function run(running: ActionRunContext, { action: state, result }: AdminActionSpec): Promise<string> {
   const { means, targets, seen } = running;
   const [entry, member] = [selectedServer(running, means.seen() ?? seen), targets[0]?.member ?? ''];
-  const missing = new StackError('precondition', `${member} no longer has that server`);
+  const missing = new StackError('precondition.unknown-server', `${member} no longer has the selected server`);
   if (entry === null) throw missing;
   const name = serverNameOf(entry);
   // Re-enabling a server uses neither the journal nor its lock, so that nothing can block it.
@@ -73,14 +74,14 @@ async function run(running: ActionRunContext, { action: state, result }: AdminAc
   const before = await readServer(access, name);
   if (before === null) throw missing;
   const apply = () => setAdminState(access, name, before, state);
-  const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${labelOf(name)} at ${member}`;
+  const what = `${state === 'drain' ? 'drain' : 'maintenance'} of ${labelOf(name)} on ${member}`;
   const steps = [restoreStep(access, name, adminStateOf(before), what)];
   const after = await (state === 'ready'
     ? apply()
     : withRollback(means, { what, steps, undo: (step) => restoreState(access, step) }, apply));
   await untilDisplayed(running, (now) => adminStateOf(selectedServer(running, now)?.server ?? before) === state);
   const isHidden = state === 'drain' && !after.status.startsWith('DRAIN');
-  return `${labelOf(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its check' : ''}`;
+  return `${labelOf(name)} ${result}${isHidden ? '; HAProxy itself shows it as DOWN until it passes its health check' : ''}`;
 }
 
 export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => ({
@@ -92,18 +93,20 @@ export const haproxyActions: readonly Action[] = adminActionSpecs.map((spec) => 
   danger: spec.action === 'ready' ? 'safe' : 'disrupts',
   many: false,
   ask: { what: 'Backend and server', hint: 'primary/patroni1', initial: '' },
-  unavailable: (target, seen) => (backendServersOf(target, seen).length === 0 ? 'it does not tell its servers' : null),
-  async preview(given) {
-    const entry = selectedServer(given, given.seen);
+  unavailable: (target, seen) => (backendServersOf(target, seen).length === 0 ? 'HAProxy reports no servers' : null),
+  async preview(context) {
+    const entry = selectedServer(context, context.seen);
     if (entry === null) {
-      const [target] = given.targets;
-      const available = target === undefined ? [] : backendServersOf(target, given.seen).map(nameOf);
-      return refusedPreview(`there is no ${sanitizeLine(given.input)}; there are ${list(available.map(sanitizeLine))}`);
+      const [target] = context.targets;
+      const available = target === undefined ? [] : backendServersOf(target, context.seen).map(nameOf);
+      return refusedPreview(
+        `unknown server "${sanitizeLine(context.input)}"; available: ${list(available.map(sanitizeLine))}`,
+      );
     }
     return previewOf({
       effects: [spec.effect(sanitizeLine(nameOf(entry)), entry.server.sessions)],
       literal: actionsFor(entry.server, spec.action).map(
-        (action) => `POST ${sanitizeLine(formOf(serverNameOf(entry), action))}   # to its statistics page`,
+        (action) => `POST ${sanitizeLine(formOf(serverNameOf(entry), action))}   # to the HAProxy stats page`,
       ),
       choices: [{ id: 'go', label: spec.label.toLowerCase() }],
     });

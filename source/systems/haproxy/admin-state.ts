@@ -19,13 +19,8 @@ export const formOf = ({ backend, server }: ServerName, action: string): string 
 async function withStatsPage<T>(access: Access, request: (page: Statistics) => Promise<T>): Promise<T> {
   const { member, endpoint } = access;
   const subject = subjectOf(member.name, endpoint);
-  const probe = createPersistentProbe({
-    subject,
-    endpoint,
-    deadlineMs: timeoutMs,
-    open: () => openStatistics(access),
-    ask: request,
-  });
+  const open = () => openStatistics(access);
+  const probe = createPersistentProbe({ subject, endpoint, deadlineMs: timeoutMs, open, ask: request });
   return probe.ask().finally(() => probe.close());
 }
 
@@ -42,10 +37,7 @@ export async function readServer(access: Access, { backend, server }: ServerName
 export const actionsFor = (server: HaproxyServer, state: AdminState): readonly string[] =>
   state === 'ready' && adminStateOf(server) === 'maint' ? ['drain', 'hdown', 'ready'] : [state];
 
-/**
- * Sets the state and reads it back. For a server that is DOWN, HAProxy's acknowledgement is the only evidence of `drain` and
- * `ready`. @throws StackError
- */
+/** Sets the state and reads it back. A DOWN server hides `drain`, so HAProxy's reply is trusted. @throws StackError */
 export async function setAdminState(
   access: Access,
   name: ServerName,
@@ -62,10 +54,8 @@ export async function setAdminState(
   const after = await readServer(access, name);
   if (after !== null && adminStateOf(after) === state) return after;
   const reported = sanitizeLine(after?.status ?? 'missing');
-  throw new StackError(
-    'rejected',
-    `${access.member.name} accepted "${state}" but reports ${labelOf(name)} as ${reported}`,
-  );
+  const message = `${access.member.name} accepted "${state}" but reports ${labelOf(name)} as ${reported}`;
+  throw new StackError('rejected.not-applied', message);
 }
 
 export const restoreStep = ({ member }: Access, name: ServerName, state: AdminState, what: string): SystemUndo => ({
@@ -88,7 +78,7 @@ export async function restoreState(access: Access, { data }: SystemUndo): Promis
     if (isDenied(error) && adminStateOf(server) === state) return null;
     throw error;
   }
-  return `set ${labelOf(name)} at ${access.member.name} back to ${state}`;
+  return `set ${labelOf(name)} on ${access.member.name} back to ${state}`;
 }
 
 export const runUndo = undoInMemory(restoreState);

@@ -16,16 +16,14 @@ type Addressed = { readonly name: string; readonly aliases: readonly string[] };
 export function backendDatabasesOf(
   { servers }: HaproxyRoute,
   { patroni, redis }: Snapshot,
-  dependencyReports: DependencyAssessments,
+  assessments: DependencyAssessments,
 ): BackendDatabases {
   const databases: readonly (readonly Addressed[])[] = [patroni ?? [], redis ?? []];
   const memberOf = ({ address, name }: HaproxyServer) =>
     databases.flatMap((members) => memberAt(members, address) ?? memberAt(members, name) ?? [])[0];
   const leaders = [
-    ...[dependencyReports.patroni?.report, ...(dependencyReports.patroni?.others ?? [])].map(
-      (report) => report?.leader,
-    ),
-    ...[dependencyReports.redis?.report, ...(dependencyReports.redis?.others ?? [])].map((report) => report?.master),
+    ...[assessments.patroni?.report, ...(assessments.patroni?.others ?? [])].map((report) => report?.leader),
+    ...[assessments.redis?.report, ...(assessments.redis?.others ?? [])].map((report) => report?.master),
   ];
   return {
     nameOf: (server) => memberOf(server)?.name ?? server.name,

@@ -9,11 +9,10 @@ export const haproxyChanges = (old: HaproxyReport, now: HaproxyReport): readonly
     is.routes.flatMap(({ name, to }) => {
       const before = was.routes.find((route) => route.name === name)?.to;
       if (before === undefined || before.join() === to.join()) return [];
-      const text =
-        to.length === 0 ? `${sanitizeLine(name)} has nobody to send to` : `${sanitizeLine(name)} sends to ${list(to)}`;
+      const code = to.length === 0 ? 'haproxy.no-server' : 'haproxy.routing-changed';
+      const change = to.length === 0 ? 'has no available server' : `now routes to ${list(to)}`;
+      const text = `backend ${sanitizeLine(name)} ${change}`;
       const level = to.length === 0 ? 'bad' : before.length === 0 ? 'good' : 'info';
-      return [
-        { ...createDifference('haproxy', level, text, is.name), ...fact(`haproxy.${is.name}.${name}`, to.join()) },
-      ];
+      return [{ ...createDifference(code, level, text, is.name), ...fact(`haproxy.${is.name}.${name}`, to.join()) }];
     }),
   );

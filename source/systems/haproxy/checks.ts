@@ -34,12 +34,8 @@ function redisRole(lines: readonly HaproxyConfigLine[]): BackendRole {
 /** Each of these options takes one argument and may come before or after the match. */
 const expectOptions = /^(comment|min-recv|ok-status|error-status|tout-status|on-success|on-error|status-code)$/;
 
-/** `expect [options] [!] <match> <pattern>` */
-function expectationOf(args: HaproxyConfigLine): {
-  readonly match: string;
-  readonly pattern: string;
-  readonly isNegated: boolean;
-} {
+/** Parses the arguments of `expect [options] [!] <match> <pattern>`. */
+function expectationOf(args: HaproxyConfigLine) {
   let at = 0;
   let isNegated = false;
   for (; args[at] === '!' || expectOptions.test(args[at] ?? ''); at += args[at] === '!' ? 1 : 2) {
@@ -48,16 +44,14 @@ function expectationOf(args: HaproxyConfigLine): {
   return { match: args[at] ?? '', pattern: args[at + 1] ?? '', isNegated };
 }
 
-/**
- * The longest a server that is down takes to come up: `downinter` until the first check, then `fastinter` between the rest of the
- * `rise` checks. Both default to `inter` (configuration manual, "inter").
- */
+/** Returns how long a DOWN server can take to come up: one `downinter`, then `fastinter` for each further `rise` check. */
 export function timeToRiseMs(options: HaproxyConfigLine): number {
+  // Both intervals default to `inter` (configuration manual, "inter").
   const interval = (name: string): number => durationMs(optionOf(options, name) ?? optionOf(options, 'inter'));
   return interval('downinter') + ((Number(optionOf(options, 'rise')) || 2) - 1) * interval('fastinter');
 }
 
-/** `3s`, `500ms`; milliseconds where no unit is named (manual, 2.5 "Time format"). */
+/** Parses a duration such as `3s` or `500ms`. The default unit is milliseconds (manual, 2.5 "Time format"). */
 function durationMs(text: string | undefined): number {
   const [, number = '2000', unit = 'ms'] = /^(\d+)(us|ms|s|m|h|d)?$/.exec(text ?? '') ?? [];
   return Number(number) * { us: 0.001, ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 }[unit as 'ms'];

@@ -10,10 +10,7 @@ import {
   sectionsOf,
 } from './sections.ts';
 
-/**
- * The parts of haproxy.cfg that the statistics lack: the stats endpoint, each backend's health check, and how long a
- * change takes to be noticed (configuration manual, 2.2 "Quoting and escaping", 4.2 "stats", "option httpchk", 5.2).
- */
+/** The parts of haproxy.cfg that the stats page does not show (configuration manual, 4.2 "stats", "option httpchk"). */
 export type HaproxyConfiguration = {
   readonly stats: StatsListenConfig | null;
   readonly routes: Readonly<Record<string, RouteConfiguration>>;
@@ -24,7 +21,7 @@ export type StatsListenConfig = {
   readonly tls: boolean;
   /** The `crt` and `ca-file` of the `bind` line; present only if it names a CA. */
   readonly files?: ServerFiles;
-  /** `/`, `/haproxy?stats`. */
+  /** The path of the stats page, such as `/haproxy?stats`. */
   readonly uri: string;
   readonly username: string | null;
   readonly password: string | null;
@@ -45,7 +42,7 @@ export type RouteConfiguration = {
   readonly disabled?: readonly string[];
 };
 
-/** `text` is all of HAProxy's configuration files, concatenated in load order. */
+/** Parses `text`, which is all of HAProxy's configuration files, concatenated in load order. */
 export function parseHaproxy(text: string, env: Env): HaproxyConfiguration {
   const sections = sectionsOf(text, env);
   const routes = sections.flatMap((section) => {

@@ -9,9 +9,9 @@ const checks: readonly Check[] = [
   {
     id: 'haproxy.slow-check',
     area: 'haproxy',
-    what: 'a new leader is noticed sooner than it is elected',
-    why: 'Clients behind HAProxy wait for its checks on top of the failover itself.',
-    mend: 'Ask more often: default-server inter 1s fall 2 rise 1, without a longer downinter or fastinter.',
+    what: 'HAProxy detects a new leader faster than Patroni elects one',
+    why: 'The time that HAProxy’s health checks take is added to the downtime of every failover.',
+    mend: 'Run health checks more often: default-server inter 1s fall 2 rise 1, without a longer downinter or fastinter.',
     source: `${manual}#5.2-inter; Patroni's ttl`,
     find(facts) {
       const settings = probeResultsOf(facts, 'patroni').flatMap(({ claim }) => claim.settings ?? [])[0];
@@ -22,8 +22,8 @@ const checks: readonly Check[] = [
           .map((route) => ({
             level: 'warning' as const,
             subject: member,
-            text: `${sanitizeLine(route.name)} takes ${duration(route.inAfterMs)} to send writes to a new leader; Patroni elects one within ${duration(settings.ttlMs)}`,
-            how: 'inter, downinter, fastinter and rise in its configuration',
+            text: `backend ${sanitizeLine(route.name)} takes up to ${duration(route.inAfterMs)} to send writes to a new leader; Patroni elects one within ${duration(settings.ttlMs)}`,
+            how: 'inter, downinter, fastinter and rise in the HAProxy configuration',
           })),
       );
     },

@@ -7,7 +7,7 @@ const defaultPaths = [
   '/bitnami/haproxy/conf/haproxy.cfg',
 ];
 
-/** The text of all configuration files that the command line names, in order; null if none can be read. */
+/** Reads all configuration files that the command line names, in order; null if none can be read. */
 export async function readConfiguration(args: readonly string[], read: ReadFile): Promise<string | null> {
   const paths = pathsIn(args);
   if (paths.length === 0) return readFirstExisting(defaultPaths, read);

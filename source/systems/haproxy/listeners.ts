@@ -7,11 +7,7 @@ export type HaproxyListener = {
   readonly isLoopback: boolean;
 };
 
-/**
- * Lists the ports on which clients reach a proxy: its own `bind`s and those of frontends that route to it. Definite
- * ones come first, then those whose condition depends on more than the port (manual, "use_backend" and
- * "default_backend").
- */
+/** Lists the ports that lead to a proxy, unconditional ones first (manual, "use_backend" and "default_backend"). */
 export function listenersOf(target: HaproxySection, all: readonly HaproxySection[]): readonly HaproxyListener[] {
   const certain: HaproxyListener[] = [];
   const possible: HaproxyListener[] = [];

@@ -4,6 +4,6 @@ import { haproxyActions } from './actions.ts';
 
 export const operations: Operations = {
   actions: { below: haproxyActions },
-  spares: (names) => `${list(names)}: sessions through it end, and the other takes new ones.`,
-  breaks: (left) => (left > 0 ? null : 'No HAProxy would be left, and clients behind it reach nobody'),
+  spares: (names) => `${list(names)}: open sessions are closed, and the remaining HAProxy instances accept new ones.`,
+  breaks: (left) => (left > 0 ? null : 'No HAProxy would be left, so its clients could not reach any database'),
 };

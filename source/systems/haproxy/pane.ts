@@ -4,11 +4,11 @@ import { span } from '../../text/spans.ts';
 import type { Column } from '../../text/table.ts';
 import { sanitizeText } from '../../text/text.ts';
 import { latencyColumn, memberColumn, memberTable, type SystemPane } from '../kit/pane.ts';
-import { describeRoutes, describeWriteTargets, type HaproxyRow } from './rules.ts';
+import { describeRoutes, describeWriteTargets, type HaproxyRow, noWriteTargetText } from './rules.ts';
 
 export const haproxyPane: SystemPane = {
   title: 'haproxy',
-  key: { label: 'haproxy', help: 'HAProxy, and whom it sends to' },
+  key: { label: 'haproxy', help: 'Go to the HAProxy pane' },
   usualLines: 2,
   present: (report) => report.haproxy != null,
   content(view, options) {
@@ -17,18 +17,24 @@ export const haproxyPane: SystemPane = {
     const rows = applyFilter(options.filter, members, (row) => `${row.name} ${describeRoutes(row)} ${row.container}`);
     return {
       level: view.report.haproxy?.verdict ?? 'ok',
-      facts: writes === null ? [] : [span(sanitizeText(writes), writes === 'writes to nobody' ? 'bad' : 'plain')],
+      facts: writes === null ? [] : [span(sanitizeText(writes), writes === noWriteTargetText ? 'bad' : 'plain')],
       sections: [memberTable('haproxy', { columns, rows }, view, options)],
       empty: members.length === 0 ? 'no haproxy in this stack' : 'no member matches',
     };
   },
 };
 
+const countColumn = (id: 'sessions' | 'queued', title: string, keep: number): Column<HaproxyRow> => ({
+  ...{ id, title, kind: 'figure', width: title.length, keep },
+  cell: (row) => count(row[id]),
+  sort: (row) => row[id],
+});
+
 const columns: readonly Column<HaproxyRow>[] = [
   memberColumn(() => false),
   {
     id: 'sends',
-    title: 'SENDS',
+    title: 'ROUTES',
     kind: 'identity',
     width: 20,
     grows: { by: 'room', max: 60 },
@@ -36,23 +42,7 @@ const columns: readonly Column<HaproxyRow>[] = [
     cell: (row) => sanitizeText(describeRoutes(row)) || '–',
     sort: describeRoutes,
   },
-  {
-    id: 'sessions',
-    title: 'SESS',
-    kind: 'figure',
-    width: 5,
-    keep: 70,
-    cell: (row) => count(row.sessions),
-    sort: (row) => row.sessions,
-  },
-  {
-    id: 'queued',
-    title: 'QUEUE',
-    kind: 'figure',
-    width: 5,
-    keep: 60,
-    cell: (row) => count(row.queued),
-    sort: (row) => row.queued,
-  },
+  countColumn('sessions', 'SESSIONS', 70),
+  countColumn('queued', 'QUEUE', 60),
   latencyColumn(),
 ];

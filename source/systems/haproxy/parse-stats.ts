@@ -36,7 +36,8 @@ export function parseStats(
   subject: string,
 ): HaproxyStatus {
   const [head = '', ...lines] = csv.split('\n');
-  if (!head.startsWith('# pxname,svname,')) throw failure('garbage', subject, undefined, 'no statistics');
+  if (!head.startsWith('# pxname,svname,'))
+    throw failure('garbage.not-stats', subject, undefined, 'expected CSV stats');
   const names = head.slice(2).split(',');
   const rows = lines
     .filter((line) => line.trim() !== '')
@@ -90,7 +91,7 @@ export function activeServersOf({ servers }: HaproxyRoute): readonly HaproxyServ
 /** The action names of the stats page (HAProxy src/stats-html.c). */
 export type AdminState = 'drain' | 'maint' | 'ready';
 
-/** The state that an operator has set. `MAINT (resolution)`, `MAINT (via …)` and `DRAIN (agent)` have other causes. */
+/** Returns the state set by an operator. `MAINT (resolution)`, `MAINT (via …)` and `DRAIN (agent)` have other causes. */
 export function adminStateOf({ status, isDrained }: HaproxyServer): AdminState {
   if (status === 'MAINT') return 'maint';
   return isDrained || /^DRAIN(?! \(agent)/.test(status) ? 'drain' : 'ready';

@@ -14,6 +14,10 @@ export function predictHaproxy({ seen }: PredictionInput, databasePrediction: Pr
   const maxWaitMs = Math.max(...waits);
   return predictionOf([
     predictionStep(databasePrediction.minMs, databasePrediction.boundMs, databasePrediction.why),
-    predictionStep(0, maxWaitMs, `HAProxy notices that by its checks, within ${formatSecondsRange(maxWaitMs)}`),
+    predictionStep(
+      0,
+      maxWaitMs,
+      `HAProxy’s health checks detect the new leader within ${formatSecondsRange(maxWaitMs)}`,
+    ),
   ]);
 }

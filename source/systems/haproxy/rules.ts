@@ -29,27 +29,29 @@ export type HaproxyRow = RowReading & {
 
 export type HaproxyReport = { readonly verdict: Level; readonly members: readonly HaproxyRow[] };
 
+export const noWriteTargetText = 'no server for writes';
+
 /** Describes which members currently get writes; null if no backend is for writes. */
 export function describeWriteTargets(members: readonly HaproxyRow[]): string | null {
   const routes = members.flatMap((row) => row.routes.filter(({ wants }) => wants === 'writes'));
   const to = [...new Set(routes.flatMap((route) => route.to))];
-  return routes.length === 0 ? null : `writes to ${to.join(' ') || 'nobody'}`;
+  if (routes.length === 0) return null;
+  return to.length === 0 ? noWriteTargetText : `writes to ${to.join(' ')}`;
 }
 
 /** Formats the backends as `primary → patroni2 · replicas → patroni1 patroni3`. */
 export const describeRoutes = ({ routes }: HaproxyRow): string =>
-  routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'nobody'}`).join(' · ');
+  routes.map(({ name, to }) => `${name} → ${to.join(' ') || 'none'}`).join(' · ');
 
-/** `primary/patroni2 is drained`. */
+/** Returns text such as `primary/patroni2 is drained`. */
 export const describeWithheld = ({ backend, server, state }: Withheld): string =>
   `${sanitizeLine(`${backend}/${server}`)} is ${state === 'drain' ? 'drained' : 'in maintenance'}`;
 
 const withheldIn = ({ name, servers }: HaproxyRoute): readonly Withheld[] =>
   servers.flatMap((server) => {
     const state = adminStateOf(server);
-    return state === 'ready' || (state === 'maint' && server.isSpare)
-      ? []
-      : [{ backend: name, server: server.name, state }];
+    if (state === 'ready' || (state === 'maint' && server.isSpare)) return [];
+    return [{ backend: name, server: server.name, state }];
   });
 
 type HaproxyNode = MemberWithPresence<ProbedMember<HaproxyStatus>> & { readonly routes: readonly ResolvedRoute[] };
@@ -87,38 +89,37 @@ const isAllWithheld = ({ servers }: HaproxyRoute): boolean =>
 /** A database that is drained or in maintenance gets no sessions, even after a failover to it. */
 function withheldReasons(name: string, route: HaproxyRoute): readonly Reason[] {
   if (route.wants === null || isAllWithheld(route)) return [];
-  return withheldIn(route).map((one) =>
-    createReason(
-      'haproxy',
-      'degraded',
-      name,
-      `${describeWithheld(one)} at ${name}: it gets no new sessions until "Server back"`,
-    ),
-  );
+  return withheldIn(route).map((one) => {
+    const code = one.state === 'drain' ? 'haproxy.server-drained' : 'haproxy.server-in-maintenance';
+    const text = `${describeWithheld(one)} on ${name} and gets no new sessions; use "Enable server" to restore it`;
+    return createReason(code, 'degraded', name, text);
+  });
 }
 
 function routeReasons(name: string, route: ResolvedRoute): readonly Reason[] {
-  const reasonsOf = (level: Level, text: string) => [createReason('haproxy', level, name, `${name} ${text}`)];
   const { leader, to } = route;
   const backend = sanitizeLine(route.name);
   if (to.length === 0) {
-    const isFor = route.wants === null ? '' : `for ${route.wants} `;
-    const why = isAllWithheld(route) ? 'all are in maintenance' : 'no server passes its check';
-    return reasonsOf(route.wants === 'reads' ? 'degraded' : 'down', `has nobody ${isFor}behind ${backend}: ${why}`);
+    const [code, why] = isAllWithheld(route)
+      ? (['haproxy.all-servers-disabled', 'all are drained or in maintenance'] as const)
+      : (['haproxy.no-server', 'none passes its health check'] as const);
+    const text = `${name} has no server${route.wants === null ? '' : ` for ${route.wants}`} in backend ${backend}: ${why}`;
+    return [createReason(code, route.wants === 'reads' ? 'degraded' : 'down', name, text)];
   }
   if (leader === null || route.wants !== 'writes') return [];
-  if (!to.includes(leader))
-    return reasonsOf('degraded', `sends writes (${backend}) to ${list(to)}, but ${leader} leads`);
+  const misrouted = (code: `haproxy.${string}`, text: string) => [
+    createReason(code, 'degraded', name, `${name} ${text}, but the leader is ${leader}`),
+  ];
   const others = to.filter((one) => one !== leader);
-  if (others.length > 0)
-    return reasonsOf('degraded', `sends writes (${backend}) to ${list(others)}, too, but only ${leader} leads`);
+  const sendsWrites = `sends writes (backend ${backend}) to ${list(others)}`;
+  if (!to.includes(leader)) return misrouted('haproxy.writes-miss-leader', sendsWrites);
+  if (others.length > 0) return misrouted('haproxy.writes-to-replica', `also ${sendsWrites}`);
   const left = route.servers.filter((server) => !getsTraffic(server) && server.sessions > 0);
   return left.flatMap((server) => {
     const memberName = route.nameOf(server);
-    const still = server.sessions === 1 ? 'is' : 'are';
-    const text = `${plural(server.sessions, 'session')} of ${backend} ${still} still open at ${memberName}`;
+    const text = `still has ${plural(server.sessions, 'session')} open to ${memberName} (backend ${backend})`;
     // Sessions that remain on a drained leader are expected; they end by themselves.
-    return memberName === leader ? [] : [createReason('haproxy', 'degraded', name, `${text}, but ${leader} leads`)];
+    return memberName === leader ? [] : misrouted('haproxy.stale-sessions', text);
   });
 }
 

@@ -38,7 +38,7 @@ export function sectionsOf(text: string, environment: Env): readonly HaproxySect
   return found.filter(({ kind }) => proxyKinds.test(kind));
 }
 
-/** The arguments of each line that begins with these keywords. */
+/** Returns the arguments of each line that begins with these keywords. */
 export const argumentsOf = (
   lines: readonly HaproxyConfigLine[],
   ...keywords: readonly string[]

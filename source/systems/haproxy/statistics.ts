@@ -1,7 +1,7 @@
 import { StackError } from '../../base/errors.ts';
 import type { Access } from '../../engine/types.ts';
 import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
-import { failure, socketFailure } from '../kit/failures.ts';
+import { failure, noEndpointError, socketFailure } from '../kit/failures.ts';
 import { basicAuthorization, openJsonClient } from '../kit/http.ts';
 import type { HaproxyConfiguration } from './configuration.ts';
 import { openDrains } from './drains.ts';
@@ -15,29 +15,29 @@ export type Statistics = ProbeConnection & {
 };
 
 const submitTimeoutMs = 5_000;
-const deniedMessage = 'its statistics page accepts no changes: add "stats admin" to its configuration';
+const deniedCode = 'rejected.stats-read-only';
+const deniedMessage = 'the stats page is read-only; add "stats admin" to the HAProxy configuration';
 
-export const isDenied = (error: unknown): boolean =>
-  error instanceof StackError && error.message.includes(deniedMessage);
+export const isDenied = (error: unknown): boolean => error instanceof StackError && error.code === deniedCode;
 
 /** Opens one HAProxy's stats page, which is also used to change server states (management guide, "stats admin"). */
 export function openStatistics(access: Access): Statistics {
   const { member, endpoint, tls, credentials, path = '/', told } = access;
   const subject = subjectOf(member.name, endpoint);
-  if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+  if (endpoint === null) throw noEndpointError(subject);
   const { username, password } = credentials;
   const secret = password === null ? null : basicAuthorization(username ?? '', password);
   const client = openJsonClient(endpoint, tls, subject, () => secret);
   const routes = (told ?? {}) as HaproxyConfiguration['routes'];
   async function get(options: string): Promise<string> {
     const { status, text } = await client.getText(`${path};${options}`);
-    if (status !== 200) throw failure('rejected', subject, undefined, `HTTP ${status} for its statistics`);
+    if (status !== 200) throw failure('rejected.http-status', subject, undefined, `HTTP ${status} from the stats page`);
     return text;
   }
   const drains = openDrains(access, async () => {
     // Only the HTML page has the uptime. A scope that matches no proxy keeps it short.
     const uptime = /uptime = <\/b> *(\d+)d (\d+)h(\d+)m(\d+)s/.exec(await get('norefresh;scope=:none:'));
-    if (uptime === null) throw failure('garbage', subject, undefined, 'no uptime on its statistics page');
+    if (uptime === null) throw failure('garbage.not-stats', subject, undefined, 'the stats page shows no uptime');
     const [, days = 0, hours = 0, minutes = 0, seconds = 0] = uptime.map(Number);
     return Date.now() - 1_000 * (((days * 24 + hours) * 60 + minutes) * 60 + seconds);
   });
@@ -53,9 +53,9 @@ export function openStatistics(access: Access): Statistics {
       // HAProxy responds with a redirect whose URL contains the result.
       const result = /[;?&]st=(\w+)/.exec(location)?.[1];
       if (result === 'DONE') return;
-      if (result === 'DENY') throw failure('rejected', subject, undefined, deniedMessage);
-      const why = result === undefined ? `HTTP ${status} for a change` : `it says ${result}`;
-      throw failure('rejected', subject, undefined, why);
+      if (result === 'DENY') throw failure(deniedCode, subject, undefined, deniedMessage);
+      const why = `the stats page answered the change with ${result ?? `HTTP ${status}`}`;
+      throw failure('rejected.stats-change', subject, undefined, why);
     },
     close: () => client.close(),
   };

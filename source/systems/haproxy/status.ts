@@ -5,7 +5,7 @@ import { describeRoutes, describeWithheld, describeWriteTargets, type HaproxyRep
 
 export const status: StatusTableSpec<HaproxyReport> = {
   facts: ({ members }) => [describeWriteTargets(members)].filter((fact) => fact !== null),
-  columns: ['MEMBER', 'SENDS', rightCell('SESS'), rightCell('QUEUE'), rightCell('RTT'), 'NOTE'],
+  columns: ['MEMBER', 'ROUTES', rightCell('SESSIONS'), rightCell('QUEUE'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, describeRoutes(row)) || format.none),

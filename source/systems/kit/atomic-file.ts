@@ -17,8 +17,8 @@ export async function checkOutputPath(
 ): Promise<{ readonly exists: boolean; readonly obstacle: string | null }> {
   const [folder, file, part] = await Promise.all([kindOf(dirname(path)), kindOf(path), kindOf(`${path}.part`)]);
   const exists = file !== null;
-  if (folder !== 'folder') return { exists, obstacle: `there is no folder ${dirname(path)}` };
-  if (file === 'folder') return { exists, obstacle: `${path} is a folder` };
+  if (folder !== 'folder') return { exists, obstacle: `directory ${dirname(path)} does not exist` };
+  if (file === 'folder') return { exists, obstacle: `${path} is a directory` };
   return { exists, obstacle: part === null ? null : partFileExistsMessage(path) };
 }
 
@@ -29,12 +29,9 @@ async function kindOf(path: string): Promise<'folder' | 'other' | null> {
 }
 
 const partFileExistsMessage = (path: string): string =>
-  `${path}.part is there: of one that is being written, or was killed while it was; remove it first`;
+  `${path}.part already exists: another process is writing it or was interrupted; remove it and try again`;
 
-/**
- * Writes a file atomically: writes FILE.part, renames it once the data is on disk, and deletes it on failure. Only the
- * owner can read the file. @throws StackError `precondition`, or any error that `fill` throws
- */
+/** Writes an owner-only file through FILE.part, which is renamed on success and deleted on failure. @throws StackError */
 export async function writeFileAtomically<T>(path: string, fill: (file: Writable) => Promise<T>): Promise<T> {
   const part = `${path}.part`;
   // `flush` syncs the data to disk before the file is closed.
@@ -42,11 +39,7 @@ export async function writeFileAtomically<T>(path: string, fill: (file: Writable
   const removePartFile = () => rmSync(part, { force: true });
   const closed = once(file, 'close');
   closed.catch(() => {}); // the error is thrown by whichever await hits it first
-  try {
-    await once(file, 'open');
-  } catch (error) {
-    throw toWriteError(path, error);
-  }
+  await once(file, 'open').catch((error: unknown) => Promise.reject(toWriteError(path, error)));
   // A second Ctrl+C exits immediately, without running the catch block below.
   process.once('exit', removePartFile);
   try {
@@ -69,7 +62,14 @@ function toWriteError(path: string, error: unknown): unknown {
   const { code, syscall } = (error ?? {}) as { code?: unknown; syscall?: unknown };
   if (error instanceof StackError || typeof code !== 'string' || typeof syscall !== 'string') return error;
   if (!['open', 'write', 'fsync', 'rename', 'close'].includes(syscall)) return error;
-  if (code === 'EEXIST') return new StackError('precondition', partFileExistsMessage(path), { cause: error });
-  const reason = { ENOENT: 'there is no such folder', EACCES: 'you may not', ENOSPC: 'the disk is full' }[code] ?? code;
-  return new StackError('precondition', `${path} can't be written: ${reason}`, { cause: error });
+  if (code === 'EEXIST')
+    return new StackError('precondition.part-file-exists', partFileExistsMessage(path), { cause: error });
+  const reasons: Record<string, string> = {
+    ENOENT: 'no such directory',
+    EACCES: 'permission denied',
+    ENOSPC: 'no space left on device',
+  };
+  return new StackError('precondition.cannot-write-file', `cannot write ${path}: ${reasons[code] ?? code}`, {
+    cause: error,
+  });
 }

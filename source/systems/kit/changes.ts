@@ -19,7 +19,7 @@ export const createDifference = (
   text,
 });
 
-/** Builds the fact of a difference, by which other sources' reports of it are matched. `implies` lists derived facts. */
+/** Builds an event's `fact` field, which deduplicates events from several sources. `implies` lists derived facts. */
 export const fact = (topic: string, value: string | null, ...implies: readonly Fact[]) => ({
   fact: { topic, value },
   ...(implies.length === 0 ? {} : { implies }),

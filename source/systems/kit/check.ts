@@ -5,18 +5,18 @@ export type Area = 'machine' | 'containers' | SystemName;
 
 /** The definition of one doctor check. */
 export type Check = {
-  /** Dotted and unique: `sentinel.host-names`. */
+  /** A unique id such as `sentinel.host-names`. */
   readonly id: string;
   readonly area: Area;
   /** A short statement of the expected condition: `Sentinels monitor by address`. */
   readonly what: string;
-  /** Why it matters, one sentence. */
+  /** Explains why the check matters. */
   readonly why: string;
   /** How to fix the problem: one sentence, or a command on its own line. */
   readonly mend: string;
   /** The fix for stacks other than the shipped one, if their files and commands differ. */
   readonly elsewhere?: string;
-  /** The reference for this check: a documentation page, source file or issue, or "tried". */
+  /** The reference for this check: a documentation page, source file or issue, or "verified by experiment". */
   readonly source: string;
   /** Returns the problems found. Pure. Data that could not be read does not count as a problem. */
   find(facts: DoctorFacts): readonly CheckProblem[];
@@ -28,7 +28,7 @@ export type CheckProblem = {
   readonly subject: string | null;
   /** A sentence that describes the problem, with the measured values. */
   readonly text: string;
-  /** How the problem was detected: `SENTINEL MASTER paws at sentinel1 says ip redis1`. */
+  /** How the problem was detected: a command or query, with its relevant output. */
   readonly how: string;
   /** Overrides the check's fix when that does not apply. */
   readonly mend?: string;
@@ -52,7 +52,7 @@ export type Diagnosis = {
   readonly tookMs: number;
   /** The number of checks that ran. */
   readonly checks: number;
-  /** Worst first. */
+  /** The most severe findings come first. */
   readonly findings: readonly Finding[];
   /** Messages about data that could not be read and was therefore not checked. */
   readonly unread: readonly string[];

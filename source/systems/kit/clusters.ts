@@ -4,10 +4,7 @@ import type { Snapshot } from '../../stack/snapshot.ts';
 /** One cluster of a system. Its snapshot contains only this cluster and the clusters that it depends on. */
 export type Cluster = { readonly name: string; readonly snapshot: Snapshot };
 
-/**
- * Merges groups that share a name, transitively. The result is sorted by each group's first name, so that the order
- * does not depend on which member leads, responds, joins or leaves.
- */
+/** Merges groups that share a name, transitively. Sorts by first name, so that a failover does not change the order. */
 export const mergeOverlappingGroups = (groups: readonly (readonly string[])[]): readonly (readonly string[])[] =>
   groups
     .filter((names) => names.length > 0)

@@ -28,7 +28,6 @@ export type MemberAddress = { readonly name: string; readonly host: string; read
 export const hostPort = ({ host, port }: Pick<MemberAddress, 'host' | 'port'>): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
-/** The placeholder for a redacted password. */
 const redactedPassword = '…';
 
 /** Formats a password or its placeholder; '' if there is no password. */

@@ -1,14 +1,15 @@
 import { StackError } from '../../base/errors.ts';
 import type { Endpoint } from '../../engine/types.ts';
 import { withMemberTimeout } from './deadline.ts';
-import { explainAssumedTlsFailure, failure, socketFailure } from './failures.ts';
+import { explainAssumedTlsFailure, noEndpointError, socketFailure } from './failures.ts';
 import type { Probe } from './probe.ts';
 
-/**
- * A connection that is reused between probes. `close` destroys its sockets at once, because a hung peer would block a
- * graceful close. `isDead` is true if the peer closed it or it is unusable, so that the next probe opens a new one.
- */
-export type ProbeConnection = { close(): void; isDead?(): boolean };
+/** A connection that is reused between probes, until it fails or `isDead` reports that it is unusable. */
+export type ProbeConnection = {
+  /** Destroys the sockets at once, because a hung peer would block a graceful close. */
+  close(): void;
+  isDead?(): boolean;
+};
 
 type PersistentProbeOptions<C extends ProbeConnection, T> = {
   /** The member's label in messages, such as `etcd1 (127.0.0.1:2379)`. */
@@ -34,8 +35,8 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
       const startedAt = performance.now();
       let used: C | null = null;
       try {
-        if (closing.signal.aborted) throw new StackError('closed', `${subject} is no longer asked`);
-        if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+        if (closing.signal.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
+        if (endpoint === null) throw noEndpointError(subject);
         if (connection?.isDead?.()) {
           connection.close();
           connection = null;
@@ -50,10 +51,8 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
         if (connection === used) connection = null;
         const plain = error instanceof StackError ? error : (options.explain?.(error) ?? socketFailure(subject, error));
         const known = endpoint?.ssl?.isTlsAssumed && !hasAnswered ? explainAssumedTlsFailure(subject, plain) : plain;
-        throw new StackError(known.kind, known.message, {
-          cause: known.cause,
-          tookMs: Math.round(performance.now() - startedAt),
-        });
+        const tookMs = Math.round(performance.now() - startedAt);
+        throw new StackError(known.code, known.message, { cause: known.cause, tookMs });
       }
     },
     close() {
@@ -66,6 +65,6 @@ export function createPersistentProbe<C extends ProbeConnection, T>(options: Per
 
 /** Formats a member's label for messages: its name and the address that was queried. */
 export function subjectOf(name: string, endpoint: Endpoint | null): string {
-  if (endpoint?.there !== undefined) return `${name} (port ${endpoint.there.port}, over ssh)`;
+  if (endpoint?.there !== undefined) return `${name} (port ${endpoint.there.port}, over SSH)`;
   return endpoint === null ? name : `${name} (${endpoint.host}:${endpoint.port})`;
 }

@@ -1,9 +1,6 @@
 import type { Target } from './types.ts';
 
-/**
- * `shell`: the container's shell. `client`: the client of the member's system (psql, redis-cli, etcdctl). `cluster`:
- * the cluster management tool (patronictl), or the client if the system has no such tool.
- */
+/** `client` is psql, redis-cli or etcdctl. `cluster` is patronictl, or the client if the system has no such tool. */
 export type ConsoleKind = 'shell' | 'client' | 'cluster';
 
 /** Shells and database consoles that take over the terminal. */
@@ -13,7 +10,7 @@ export type Consoles = {
 };
 
 export type FoundConsole = {
-  /** `psql on patroni2`. */
+  /** A title such as `psql on patroni2`. */
   readonly title: string;
   /** A hint on how to exit, such as `exit with \q or Ctrl+D`. */
   readonly leave: string;
@@ -43,7 +40,7 @@ export type ClientName =
   | 'etcdctl';
 
 export type ConnectionString = {
-  /** `psql, writes`, `JDBC`, `Redis by Sentinel`. */
+  /** A short title that names the client or purpose, such as `JDBC`. */
   readonly title: string;
   /** The clients that the string works with; test/advice/clients.long.ts tests it with each. */
   readonly clients: readonly ClientName[];
@@ -51,7 +48,6 @@ export type ConnectionString = {
   readonly shown: string;
   /** The string with the real password. Never displayed. */
   readonly secret: string;
-  /** A usage note; null if there is none. */
   readonly note: string | null;
 };
 

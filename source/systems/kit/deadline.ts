@@ -3,21 +3,21 @@ import { StackError } from '../../base/errors.ts';
 import { timeoutMultiplier } from '../../base/timeout-multiplier.ts';
 
 /**
- * Settles with `work`, or rejects with `timeout` after `deadlineMs` (longer on an overloaded machine) or with `closed`
+ * Settles with `work`, or rejects with `timeout` after `timeoutMs` (longer on an overloaded machine) or with `closed`
  * on abort. The work is not cancelled; the caller must drop its connection. `subject` names the member in the message.
  */
 export function withMemberTimeout<T>(
   work: Promise<T>,
-  deadlineMs: number,
+  timeoutMs: number,
   subject: string,
   signal?: AbortSignal,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
-    const waitMs = deadlineMs * timeoutMultiplier();
+    const waitMs = timeoutMs * timeoutMultiplier();
     const stop = countdown(waitMs, () =>
       settle(() => reject(new StackError('timeout', `${subject} did not answer within ${seconds(waitMs)}`))),
     );
-    const onAbort = () => settle(() => reject(new StackError('closed', `${subject} is no longer asked`)));
+    const onAbort = () => settle(() => reject(new StackError('closed', `the request to ${subject} was cancelled`)));
     const settle = (finish: () => void) => {
       stop();
       signal?.removeEventListener('abort', onAbort);
@@ -32,9 +32,9 @@ export function withMemberTimeout<T>(
   });
 }
 
-/** For optional data: returns null if the work fails or takes longer than `deadlineMs`. */
-export function nullOnFailure<T>(work: Promise<T>, deadlineMs: number): Promise<T | null> {
-  return withMemberTimeout(work, deadlineMs, '').catch(() => null);
+/** For optional data: returns null if the work fails or takes longer than `timeoutMs`. */
+export function nullOnFailure<T>(work: Promise<T>, timeoutMs: number): Promise<T | null> {
+  return withMemberTimeout(work, timeoutMs, '').catch(() => null);
 }
 
 const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;

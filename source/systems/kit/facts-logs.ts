@@ -39,11 +39,8 @@ export async function readLastLines(
   now: number,
   unread: ReadFailures,
 ): Promise<DoctorFacts['lastLines']> {
-  return linesOf(
-    engine,
-    details.filter(({ container }) => isCrashLooping(container, now) || hasDied(container)),
-    unread,
-  );
+  const failing = details.filter(({ container }) => isCrashLooping(container, now) || hasDied(container));
+  return linesOf(engine, failing, unread);
 }
 
 /** Reads the logs of running replicas that are not replicating, because they log the reason on every attempt. */
@@ -53,11 +50,8 @@ export function readBrokenReplicaLogs(
   unread: ReadFailures,
 ): Promise<DoctorFacts['lastLines']> {
   const names = new Set([...nonStreamingReplicas(seen), ...unlinkedRedisNodes(seen)].map(({ container }) => container));
-  return linesOf(
-    engine,
-    containers.filter(({ container }) => names.has(container.name)),
-    unread,
-  );
+  const broken = containers.filter(({ container }) => names.has(container.name));
+  return linesOf(engine, broken, unread);
 }
 
 /** Returns the Patroni replicas that respond but are not streaming from their leader. */
@@ -83,7 +77,7 @@ async function linesOf(
   const read = await Promise.all(
     containers.map(async (each) => {
       const { name } = each.container;
-      const lines = await unread.attempt(`The last lines of ${name}`, () => tail(engine, each), logTimeoutMs);
+      const lines = await unread.attempt(`The last log lines of ${name}`, () => tail(engine, each), logTimeoutMs);
       return [name, lines] as const;
     }),
   );
@@ -94,7 +88,7 @@ async function linesOf(
 export async function logText({ engine, id }: MemberLog, range: LogRange): Promise<string> {
   const { stream, framed } = await engine.logs(id, range, AbortSignal.timeout(logTimeoutMs));
   return (framed ? readFramedOutput(stream, maxBytes) : textOf(stream)).catch((cause: unknown) => {
-    throw new StackError('closed', 'its log broke off', { cause });
+    throw new StackError('closed', 'the log stream ended unexpectedly', { cause });
   });
 }
 

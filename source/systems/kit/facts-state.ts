@@ -23,10 +23,7 @@ export function memberCountOf({ seen, ...facts }: Pick<DoctorFacts, 'seen' | Sys
 }
 
 /** Groups the Redis nodes into replication sets, whose nodes hold the same data and can replace each other. */
-export function replicatedRedis({
-  seen,
-  redis,
-}: Pick<DoctorFacts, 'seen' | 'redis'>): readonly (readonly RedisFacts[])[] {
+export function replicatedRedis({ seen, redis }: Pick<DoctorFacts, 'seen' | 'redis'>): readonly RedisFacts[][] {
   const sets = seen === null ? [] : redisReplicationSets(seen.snapshot);
   return sets.filter((set) => set.length > 1).map((set) => redis.filter(({ member }) => set.includes(member)));
 }
@@ -36,5 +33,5 @@ export const clientBlockingProblems = ({ seen }: DoctorFacts, system: SystemName
   (seen?.report.verdict.reasons ?? []).flatMap(({ system: of, member = null, level, text, mend }) =>
     of !== system || mend === undefined
       ? []
-      : [{ level: level === 'down' ? 'bad' : 'warning', subject: member, text, how: 'paws-top status says so', mend }],
+      : [{ level: level === 'down' ? 'bad' : 'warning', subject: member, text, how: 'see paws-top status', mend }],
   );

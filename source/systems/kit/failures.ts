@@ -1,7 +1,6 @@
 import { type ErrorCode, type ProblemKind, StackError } from '../../base/errors.ts';
 import { passwordNotFoundText } from '../../base/presence.ts';
 
-/** Maps Node's socket error codes to problem kinds. */
 const kindOfCode: Readonly<Record<string, ProblemKind>> = {
   ECONNREFUSED: 'refused',
   ECONNRESET: 'closed',
@@ -44,7 +43,6 @@ export function failure(code: ErrorCode, subject: string, cause?: unknown, detai
 export const noEndpointError = (subject: string): StackError =>
   failure('unreachable.no-endpoint', subject, undefined, 'it has no published port or IP address');
 
-/** The error for a member that requires a password when we have none. */
 export const missingPasswordError = (subject: string, cause?: unknown): StackError =>
   new StackError('unauthorized.no-password', `${subject} ${passwordNotFoundText}`, { cause });
 
@@ -63,33 +61,35 @@ export function socketFailure(subject: string, error: unknown): StackError {
  * garbage or closes the connection, and Redis does not respond at all; none of this means that the server is down.
  */
 export function explainAssumedTlsFailure(subject: string, error: StackError): StackError {
-  const hint = 'if it has no TLS, turn that on, or set "tls: false" for it and leave out --sslmode';
-  if (error.kind === 'timeout') return new StackError('timeout', `${error.message}; ${hint}`, { cause: error.cause });
-  if (!/wrong version number|packet length too long|before secure TLS/.test(messageOf(error.cause))) return error;
-  return new StackError('precondition', `the TLS handshake with ${subject} failed; ${hint}`);
+  const hint = 'if the server does not use TLS, enable it there, or set "tls: false" for the member and omit --sslmode';
+  const { kind, cause } = error;
+  if (kind === 'timeout') return new StackError('timeout.tls-handshake', `${error.message}; ${hint}`, { cause });
+  if (!/wrong version number|packet length too long|before secure TLS/.test(messageOf(cause))) return error;
+  return new StackError('precondition.tls-handshake', `the TLS handshake with ${subject} failed; ${hint}`);
 }
 
 /** The error code used when sslmode requires TLS but the PostgreSQL server does not offer it. */
 export const tlsNotOffered = 'TLS_NOT_OFFERED';
 
 /** Hints by Node's error code (Node manual, "X509 certificate error codes"); the first match wins. */
-const tlsHints: readonly (readonly [RegExp, string])[] = [
-  [/^TLS_NOT_OFFERED$/, 'turn on TLS at the server, or set sslmode to prefer for it'],
-  [/^ERR_TLS_CERT_ALTNAME/, 'use a name that the certificate has, or set sslmode to verify-ca'],
-  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/, "renew the certificate, or correct this machine's clock"],
+const tlsHints: readonly (readonly [nodeCodes: RegExp, errorCase: string, hint: string])[] = [
+  [/^TLS_NOT_OFFERED$/, 'tls-not-offered', 'enable TLS on the server, or set sslmode to prefer for it'],
+  [/^ERR_TLS_CERT_ALTNAME/, 'tls-name-mismatch', 'use a host name from the certificate, or set sslmode to verify-ca'],
+  [/^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/, 'tls-expired', "renew the certificate, or correct this machine's clock"],
   [
     /^(UNABLE_TO_|CERT_|DEPTH_ZERO_|SELF_SIGNED_|ERROR_IN_CERT_|INVALID_(CA|PURPOSE)$|PATH_LENGTH_|UNSPECIFIED$)/,
+    'tls-untrusted',
     'check that this is the right server, and set sslrootcert to the CA that signed its certificate',
   ],
 ];
 
 /** Returns the error for a server that failed the checks that sslmode requires; null for any other error. */
 export function tlsFailure(subject: string, error: unknown): StackError | null {
-  const hint = tlsHints.find(([codes]) => codes.test(codeOf(error)))?.[1];
+  const [, errorCase, hint] = tlsHints.find(([codes]) => codes.test(codeOf(error))) ?? [];
   if (hint === undefined) return null;
   // Node appends advice on its own flags after a semicolon.
   const reason = oneLine(messageOf(error).split(';', 1)[0] ?? '');
-  return new StackError('precondition', `TLS verification of ${subject} failed: ${reason}; ${hint}`);
+  return new StackError(`precondition.${errorCase}`, `TLS verification of ${subject} failed: ${reason}; ${hint}`);
 }
 
 /** Returns an error's code. For an `AggregateError` (a host name with several addresses), uses the first error. */

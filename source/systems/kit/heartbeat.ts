@@ -12,7 +12,7 @@ export type HeartbeatOutcome =
 export type HeartbeatConnection = {
   /** Connects if necessary and returns whether the member accepts writes. Rejects if it cannot connect. */
   check(): Promise<boolean>;
-  /** Call only after `check`. Never rejects. */
+  /** Writes the heartbeat value. Call it only after `check`. Never rejects. */
   write(value: number): Promise<HeartbeatOutcome>;
   /** Removes other processes' heartbeats that `isLeft` identifies as abandoned, given their name and last value. */
   sweep(isLeft: (name: string, value: number) => Promise<boolean>): Promise<void>;

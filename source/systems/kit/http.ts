@@ -11,29 +11,15 @@ export type HttpTextResponse = { readonly status: number; readonly text: string 
 type OnLine = (line: unknown) => void | Promise<void>;
 
 export type JsonClient = {
-  /**
-   * GETs a JSON document regardless of the HTTP status. Rejects with a StackError or the socket error. Aborting
-   * `signal` destroys the socket, so that neither side keeps it open.
-   */
+  /** GETs a JSON document, whatever the HTTP status. Aborting `signal` destroys the socket. */
   get(path: string, signal?: AbortSignal): Promise<HttpJsonResponse>;
-  /** Like `get`, for plain text. */
   getText(path: string, signal?: AbortSignal): Promise<HttpTextResponse>;
-  /** Like `get`, but POSTs a JSON body. */
   post(path: string, body: unknown, signal?: AbortSignal): Promise<HttpJsonResponse>;
-  /** Like `post`, for a server that responds with plain text. */
   postForText(path: string, body: unknown, signal?: AbortSignal): Promise<HttpTextResponse>;
   /** POSTs a form as a browser does, and returns the redirect location. */
-  submit(
-    path: string,
-    form: string,
-    signal?: AbortSignal,
-  ): Promise<{ readonly status: number; readonly location: string }>;
-  /** Like `postForText`, with PATCH. */
+  submit(path: string, form: string, signal?: AbortSignal): ReturnType<typeof readLocation>;
   patchForText(path: string, body: unknown, signal?: AbortSignal): Promise<HttpTextResponse>;
-  /**
-   * POSTs and passes each JSON line of the response to `onLine`, one at a time. Resolves when the server ends the
-   * response; rejects if the connection drops or the status is not 200.
-   */
+  /** POSTs and passes each JSON line of the response to `onLine`. Rejects on a status other than 200 or a disconnect. */
   stream(path: string, body: unknown, onLine: OnLine, signal: AbortSignal): Promise<void>;
   /** Destroys every socket, busy ones included. */
   close(): void;
@@ -45,10 +31,7 @@ export const basicAuthorization = (username: string, password: string): string =
 
 const maxBytes = 1024 * 1024;
 
-/**
- * Opens an HTTP client for one member, with keep-alive where supported (Patroni uses HTTP/1.0 and closes each socket).
- * `authorization` is called for each request; if it returns null, no header is sent.
- */
+/** Opens a keep-alive HTTP client for one member. `authorization` is called for each request; null sends no header. */
 export function openJsonClient(
   endpoint: Endpoint,
   tls: Tls,
@@ -81,7 +64,9 @@ export function openJsonClient(
       outgoing.once('close', () => running.delete(outgoing));
       outgoing.on('error', (error) =>
         reject(
-          isParseError(error) ? failure('garbage', subject, error, 'not HTTP') : (tlsFailure(subject, error) ?? error),
+          isParseError(error)
+            ? failure('garbage.not-http', subject, error, 'not HTTP')
+            : (tlsFailure(subject, error) ?? error),
         ),
       );
       outgoing.end(text);
@@ -131,7 +116,7 @@ function readText(incoming: IncomingMessage, subject: string): Promise<HttpTextR
     incoming.setEncoding('utf8');
     incoming.on('data', (chunk: string) => {
       text += chunk;
-      if (text.length > maxBytes) incoming.destroy(failure('garbage', subject, undefined, 'more than 1 MiB'));
+      if (text.length > maxBytes) incoming.destroy(failure('garbage.too-large', subject, undefined, 'more than 1 MiB'));
     });
     incoming.on('error', reject);
     incoming.on('end', () => {
@@ -151,20 +136,21 @@ const forbiddenHints: ReadonlyMap<string, string> = new Map([
 function forbidden(subject: string, body: string): Error {
   const reason = body.trimStart().startsWith('<') ? '' : body.trim();
   const hint = forbiddenHints.get(reason);
-  return failure('rejected', subject, undefined, `HTTP 403${reason && `, ${reason}`}${hint ? `; ${hint}` : ''}`);
+  const detail = `HTTP 403${reason && `, ${reason}`}${hint ? `; ${hint}` : ''}`;
+  return failure('rejected.forbidden', subject, undefined, detail);
 }
 
 async function readLines(incoming: IncomingMessage, subject: string, onLine: OnLine): Promise<void> {
   if (incoming.statusCode !== 200) {
     const { status, text } = await readText(incoming, subject);
-    throw failure('rejected', subject, undefined, `HTTP ${status}, ${text}`);
+    throw failure('rejected.http-status', subject, undefined, `HTTP ${status}, ${text}`);
   }
   let rest = '';
   incoming.setEncoding('utf8');
   for await (const chunk of incoming as AsyncIterable<string>) {
     const parts = (rest + chunk).split('\n');
     rest = parts.pop() ?? '';
-    if (rest.length > maxBytes) throw failure('garbage', subject, undefined, 'a line of more than 1 MiB');
+    if (rest.length > maxBytes) throw failure('garbage.too-large', subject, undefined, 'a line exceeds 1 MiB');
     for (const part of parts.filter((line) => line.trim() !== '')) await onLine(parsed(part, subject));
   }
 }
@@ -173,12 +159,12 @@ function parsed(line: string, subject: string): unknown {
   try {
     return JSON.parse(line);
   } catch (error) {
-    throw failure('garbage', subject, error, 'a line that is not JSON');
+    throw failure('garbage.not-json', subject, error, 'a line is not valid JSON');
   }
 }
 
 function notJson(status: number, text: string, subject: string, error: unknown): Error {
   // An HTTP/1.0 response may have no length, so a dropped connection looks like a truncated body.
   if (text === '' || /end of JSON|Unterminated/i.test(messageOf(error))) return failure('closed', subject, error);
-  return failure('garbage', subject, error, `HTTP ${status}, not JSON`);
+  return failure('garbage.not-json', subject, error, `HTTP ${status} with a body that is not JSON`);
 }

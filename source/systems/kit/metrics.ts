@@ -34,11 +34,7 @@ export const currentValueOf = <Field extends string>(
 export const rowMetric = <Field extends string>(
   field: Field,
   metric: Omit<MetricDefinition, 'field'>,
-): RowMetric<HasReading & HasNumericField<Field>> => ({
-  ...metric,
-  field,
-  read: (row) => currentValueOf(row, field),
-});
+): RowMetric<HasReading & HasNumericField<Field>> => ({ ...metric, field, read: (row) => currentValueOf(row, field) });
 
 export const latencyMetric = (system: string) =>
   rowMetric('latencyMs', { key: `${system}-latency`, label: 'latency', unit: 'ms', floor: 5 });

@@ -58,7 +58,7 @@ export type SystemPane = Pane & {
 
 /** Returns what each of the other members reports about one member, so that disagreement is visible. */
 export type PeerReports = (snapshot: Snapshot, self: string) => readonly PeerReport[];
-export type PeerReport = readonly [who: string, what: string];
+export type PeerReport = readonly [peer: string, report: string];
 
 /** Returns the ms elapsed since the view was created. Short times are only rendering delay and count as 0. */
 export const viewAgeMs = (view: StackView, now: number): number => {
@@ -94,21 +94,17 @@ function problemTextsOf(row: RowReading, view: StackView, now: number): readonly
     // Omit a timeout error, because `no answer` already conveys it.
     const why =
       row.error === undefined || row.error.startsWith('no answer') ? [] : [`✖ ${silence} · ${sanitizeText(row.error)}`];
-    const short = age === null ? '✖ silent' : `✖ silent ${duration(age)}`;
-    return [...why, `✖ ${silence}`, short].map((text) => span(text, 'strong'));
+    const short = age === null ? '✖ no answer' : `✖ no answer ${duration(age)}`;
+    return [...why, `✖ ${silence}`, short, '✖ no answer'].map((text) => span(text, 'strong'));
   }
-  return [span(age === null ? 'asking' : `stale ${duration(age)}`, 'faint')];
+  return [span(age === null ? 'polling' : `stale ${duration(age)}`, 'faint')];
 }
 
 /** Renders a member's name, with a star for the leader: `etcd2 ★`. */
 const memberCell = (name: string, leads: boolean): TextSpan =>
   leads ? span(`${sanitizeText(name)} ★`, 'strong') : span(sanitizeText(name));
 
-/**
- * Returns a unique row key. Members of two systems may share a name, and one member (such as a Sentinel) may belong to
- * several clusters. The cluster is only included for such repeats, so that a row stays selected when a cluster is
- * added.
- */
+/** Returns a unique row key. The cluster is added only to repeats, so that a row stays selected when a cluster appears. */
 function memberKey(system: SystemName, name: string, cluster: PaneOptions['cluster']): string {
   const key = `${system}:${name}`;
   return cluster?.above.includes(key) ? `${key}${clusterSeparator}${cluster.name}` : key;
@@ -140,7 +136,6 @@ export const memberTable = <Row extends RowReading>(
 
 type Named = { readonly name: string };
 
-/** The first column of a member table. */
 export const memberColumn = <Row extends Named>(leads: (row: Row) => boolean): Column<Row> => ({
   id: 'name',
   title: 'MEMBER',

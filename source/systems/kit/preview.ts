@@ -5,17 +5,16 @@ export const previewOf = (
   parts: Partial<ActionPreview> & Pick<ActionPreview, 'effects' | 'literal'>,
 ): ActionPreview => ({
   diff: [],
-  choices: [{ id: 'go', label: 'go on' }],
+  choices: [{ id: 'go', label: 'continue' }],
   refused: null,
   ...parts,
 });
 
-/** Creates a preview that refuses the action and gives the reason. */
 export const refusedPreview = (why: string): ActionPreview => previewOf({ effects: [], literal: [], refused: why });
 
 /** List this choice first when continuing would be destructive, so that pressing Enter does nothing. */
-export const cancelChoice: ActionChoice = { id: 'leave', label: 'leave it as it is' };
-export const cancelledMessage = 'left as it was';
+export const cancelChoice: ActionChoice = { id: 'leave', label: 'cancel' };
+export const cancelledMessage = 'cancelled; nothing was changed';
 
 /**
  * The Compose arguments that start missing services without touching running ones. `--no-deps` is avoided because

@@ -1,7 +1,4 @@
-/**
- * A repeatable query to one member over a persistent connection. `ask` rejects with a StackError within the probe's
- * timeout, never retries, and drops the connection after a failure, so that the next call reconnects.
- */
+/** A repeatable query to one member. `ask` never retries, rejects within the timeout, and reconnects after a failure. */
 export type Probe<T> = {
   ask(): Promise<T>;
   close(): void;

@@ -1,7 +1,7 @@
 /** A known cause of a crash loop, matched against the last log lines. The first match wins, so specific ones go first. */
 export type RestartCause = {
   readonly pattern: RegExp;
-  /** A sentence fragment, such as `it cannot …`. `$1` is replaced by the first group of the pattern that matched. */
+  /** A sentence fragment, such as `the disk is full`. `$1` is replaced by the first group of the pattern that matched. */
   readonly cause: string;
   readonly mend: string;
   readonly source: string;
@@ -9,103 +9,104 @@ export type RestartCause = {
 
 /** The fix for an etcd member that has lost its data or holds the data of another cluster. */
 export const etcdRejoinRemedy =
-  'Take it out of the cluster (etcdctl member remove ID), empty its data folder, add it (member add) and start it once with --initial-cluster-state existing. On the screen one action does all of that:\nx on it, "Rejoin cluster"';
+  'Remove the member (etcdctl member remove ID), empty its data directory, add it again (member add) and start it once with --initial-cluster-state existing. In the terminal UI, one action does all of this:\npress x on the member and choose "Rejoin cluster"';
 
 export const restartCauses: readonly RestartCause[] = [
   {
     pattern: /Can't resolve (?:instance|master) hostname|Failed to resolve hostname '([^']+)'/,
-    cause: 'Sentinel cannot resolve the host name that it is to monitor',
-    mend: 'Monitor a static address instead of a name, in its configuration on the volume too.',
+    cause: 'Sentinel cannot resolve the host name of the master',
+    mend: 'Monitor a static IP address instead of a host name. Also change the Sentinel configuration stored on the volume.',
     source: 'https://github.com/redis/redis/issues/12753',
   },
   {
     pattern: /data directory "([^"]+)" has invalid permissions/,
-    cause: 'Postgres wants its data folder $1 closed to others (0700 or 0750)',
-    mend: 'chmod 0700 on that folder, as the user that Postgres runs as.',
+    cause: 'PostgreSQL requires permissions 0700 or 0750 on its data directory $1',
+    mend: 'Run chmod 0700 on the data directory, as the user that runs PostgreSQL.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, checkDataDir',
   },
   {
     pattern: /data directory "([^"]+)" has wrong ownership/,
-    cause: 'the data folder $1 belongs to another user than Postgres runs as',
-    mend: 'chown that folder to the user of the container.',
+    cause: 'the data directory $1 is not owned by the user that runs PostgreSQL',
+    mend: 'Use chown to make the container’s user the owner of the data directory.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, checkDataDir',
   },
   {
     pattern: /No space left on device|could not (?:write|extend) file .*: No space|ENOSPC/i,
     cause: 'the disk is full',
-    mend: 'Make room on the disk: docker system df says what takes it. Volumes hold the data, so leave those.',
+    mend: 'Free some disk space; docker system df shows what uses it. Do not remove volumes, because they hold the data.',
     source: 'PAWS360 troubleshooting',
   },
   {
     pattern: /cluster ID mismatch|request sent was ignored.*cluster ID/i,
-    cause: 'this etcd belongs to another cluster than its peers (old data, or another token)',
+    cause: 'this etcd member has a different cluster ID from its peers (old data or a different cluster token)',
     mend: etcdRejoinRemedy,
     source: 'https://etcd.io/docs/v3.5/op-guide/clustering/',
   },
   {
     pattern: /member \S+ has already been bootstrapped/,
-    cause: 'this etcd lost its data, while its cluster still knows it',
+    cause: 'this etcd member lost its data but is still registered in the cluster',
     mend: etcdRejoinRemedy,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /the member has been permanently removed from the cluster|removed.*rejoin/i,
-    cause: 'its cluster no longer knows this etcd: it was removed, or lost its data after it had joined anew',
+    cause:
+      'this etcd member is no longer registered in the cluster: it was removed, or it lost its data after rejoining',
     mend: etcdRejoinRemedy,
     source: 'https://etcd.io/docs/v3.5/op-guide/runtime-configuration/',
   },
   {
     pattern: /clock (?:difference|drift).*too high|prober found high clock drift/i,
     cause: 'the clocks of the etcd members differ',
-    mend: 'Set the clock of the machine; after sleep, restart the virtual machine that the engine runs in.',
+    mend: 'Correct the machine’s clock. If the machine was asleep, restart the virtual machine that the engine runs in.',
     source: 'etcd server/etcdserver/api/rafthttp/probing_status.go',
   },
   {
     pattern: /[Aa]ddress already in use|EADDRINUSE/,
-    cause: 'its port is taken already',
-    mend: 'Find who listens there (ss -ltnp), and stop that or change the port.',
+    cause: 'its port is already in use',
+    mend: 'Find the process that listens on the port (ss -ltnp) and stop it, or change the port.',
     source: 'PAWS360 troubleshooting',
   },
   {
     pattern: /NOAUTH|WRONGPASS|MASTERAUTH|Unable to AUTH to MASTER|invalid username-password pair/,
-    cause: 'Redis refuses its password, or it has none',
-    mend: 'Give all nodes and Sentinels one password: requirepass, masterauth, auth-pass.',
+    cause: 'Redis authentication failed because the password is wrong or missing',
+    mend: 'Use the same password on all Redis nodes and Sentinels: requirepass, masterauth, auth-pass.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/',
   },
   {
     pattern:
       /Bad file format reading the append only file|Unknown AOF file type|Wrong signature trying to load DB|RDB.*(?:CRC|corrupt)/i,
-    cause: 'the data of Redis is damaged',
-    mend: 'redis-check-aof --fix (or redis-check-rdb) on a copy of it; or empty its volume and let it copy its master.',
+    cause: 'the Redis data files are corrupt',
+    mend: 'Run redis-check-aof --fix (or redis-check-rdb) on a copy of the files, or empty the volume so that the node resyncs from its master.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/persistence/',
   },
   {
     pattern: /^>>> '(.+)'$|Bad directive or wrong number of arguments/,
-    cause: 'there is a mistake in the configuration of Redis: $1',
-    mend: 'Mend the line that it names, on the volume too if it keeps its configuration there.',
+    cause: 'the Redis configuration has an invalid line: $1',
+    mend: 'Correct the line shown in the log. If the configuration is stored on a volume, correct it there too.',
     source: 'redis src/config.c',
   },
   {
     pattern: /(?:ModuleNotFoundError: )?No module named '?([\w.]+)'?/,
     cause: 'the Python module $1 is missing',
-    mend: 'Install it into the image, from the same source as Patroni.',
+    mend: 'Install the module in the image, from the same source as Patroni.',
     source: 'https://github.com/patroni/patroni/issues/3104',
   },
   {
     pattern: /system ID (?:mismatch|has changed)/i,
-    cause: "this member's data is of another Postgres cluster than the one in etcd",
-    mend: 'Empty its data folder (a replica is then copied anew); for the whole cluster patronictl remove CLUSTER.',
+    cause: "this member's data belongs to a different PostgreSQL cluster from the one registered in etcd",
+    mend: 'Empty the member’s data directory, so that it is cloned again as a replica. If all members are affected, run patronictl remove CLUSTER.',
     source: 'patroni/ha.py, "system ID mismatch"',
   },
   {
     pattern: /database files are incompatible with server|initialized by PostgreSQL version (\d+)/,
-    cause: 'its data was made by another version of Postgres',
-    mend: 'Start it with the version that made it, dump and restore; or empty its volume.',
+    cause: 'its data directory was created by a different PostgreSQL version',
+    mend: 'Start the version that created the data, then dump and restore it; or empty the volume.',
     source: 'postgresql.org: src/backend/utils/init/miscinit.c, ValidatePgVersion',
   },
   {
     pattern: /exec format error/i,
-    cause: 'the image is for another kind of processor',
+    cause: 'the image was built for a different CPU architecture',
     mend: 'Build the images on this machine, or pull them for its architecture.',
     source: 'PAWS360 troubleshooting (ARM images)',
   },
@@ -113,26 +114,26 @@ export const restartCauses: readonly RestartCause[] = [
     pattern:
       /(\w+): (?:unbound variable|parameter not set)|(?:environment )?variable "?(\w+)"? (?:is )?(?:required|not set)/i,
     cause: 'the variable $1 is not set in its environment',
-    mend: 'Set it in the environment of the service.',
+    mend: 'Set the variable in the service’s environment.',
     source: 'PAWS360 troubleshooting (variables not expanded)',
   },
   {
     pattern: /exec(?:utable file)?:? .*not found in \$PATH|: not found$|no such file or directory/i,
-    cause: 'a file that it needs is not there',
-    mend: 'Check its command and what is mounted into it.',
-    source: 'tried',
+    cause: 'a required file was not found',
+    mend: 'Check the container’s command and mounts.',
+    source: 'verified by experiment',
   },
   {
     pattern: /[Pp]ermission denied|EACCES/,
-    cause: 'it may not read or write one of its files',
-    mend: 'Give the files on its volumes to the user that the container runs as.',
+    cause: 'permission denied on one of its files',
+    mend: 'Make the container’s user the owner of the files on its volumes.',
     source: 'PAWS360 troubleshooting',
   },
   {
     pattern: /[Oo]ut of memory|Cannot allocate memory|could not map anonymous shared memory/,
-    cause: 'it does not get the memory that it needs',
-    mend: 'Raise its memory limit (mem_limit), or lower what it reserves (shared_buffers, maxmemory).',
-    source: 'tried',
+    cause: 'it cannot allocate enough memory',
+    mend: 'Raise the container’s memory limit (mem_limit), or reduce its memory use (shared_buffers, maxmemory).',
+    source: 'verified by experiment',
   },
 ];
 

@@ -18,7 +18,7 @@ export type Session = {
   readonly ageMs: number;
   /** Age of the open transaction in ms; absent if there is none. */
   readonly transactionMs?: number | undefined;
-  /** For example `active`, `idle` or `idle in transaction`. */
+  /** The session state, such as `active`, `idle` or `idle in transaction`. */
   readonly state: string;
   /** Time spent in the current state, in ms. */
   readonly sinceMs: number;
@@ -111,7 +111,6 @@ export type ClientConnectionGroup = RowMember &
 
 export type SessionView = 'sessions' | 'clients' | 'slow' | 'refusals' | 'keys';
 
-/** Builds a session key that is unique across all members. */
 export const sessionKeyOf = ({ system, member }: Pick<SessionRow, 'system' | 'member'>, id: string): string =>
   `${system} ${member} ${id}`;
 

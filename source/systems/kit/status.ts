@@ -22,10 +22,8 @@ export function noteCell(row: { reading: string; ageMs: number | null; error?: s
   if (row.reading === 'ok') return cell(notes.filter(Boolean).join(', '), 'yellow');
   if (row.reading === 'absent' && row.error !== undefined) return cell(row.error, 'red');
   const since = row.ageMs === null || row.reading === 'absent' ? '' : ` ${format.age(row.ageMs)}`;
-  return cell(
-    `${row.reading}${since}${row.error === undefined ? '' : `: ${row.error}`}`,
-    row.reading === 'stale' ? 'yellow' : 'red',
-  );
+  const error = row.error === undefined ? '' : `: ${row.error}`;
+  return cell(`${row.reading}${since}${error}`, row.reading === 'stale' ? 'yellow' : 'red');
 }
 
 /** Returns `value` only if the row's reading is ok or stale, so that outdated metrics are not shown as current. */

@@ -17,7 +17,6 @@ export type Target = {
   readonly system: SystemName | null;
   /** The member's name within its system; null if the target is not a member. */
   readonly member: string | null;
-  /** Name of the container. */
   readonly container: string | null;
 };
 
@@ -54,7 +53,7 @@ export type ActionPreview = {
   readonly kept?: readonly string[];
   /** The change to a setting; empty if the action changes no setting. */
   readonly diff: readonly DiffLine[];
-  /** Never empty. */
+  /** The dialog's options; never empty. */
   readonly choices: readonly ActionChoice[];
   /** A sentence that explains why the action cannot run; null if it can. */
   readonly refused: string | null;
@@ -83,7 +82,7 @@ export type ActionRunContext = ActionContext & {
 export type Action = {
   /** A unique dotted id, such as `container.restart`, `patroni.reinitialise` or `profile.minimal`. */
   readonly id: string;
-  /** Two or three words. */
+  /** The menu label, in two or three words. */
   readonly label: string;
   /** A one-sentence description. */
   readonly does: string;
@@ -96,7 +95,7 @@ export type Action = {
   readonly ask: ActionPrompt | null;
   /** For a profile action, the services of the profile. */
   readonly services?: readonly string[];
-  /** Returns why the action is unavailable (shown after "not now: "), or null if it is available. Must be cheap and pure. */
+  /** Returns why the action is unavailable, or null if it is available. Must be cheap and pure. */
   unavailable(target: Target, state: StackState): string | null;
   /** Works out what the action would do, without changing anything. @throws StackError */
   preview(context: ActionContext): Promise<ActionPreview>;
@@ -129,7 +128,6 @@ export type ActionDependencies = {
   readonly access: () => Promise<readonly Access[]>;
   /** Lists the project's containers, including stopped ones. */
   readonly containers: () => Promise<readonly ContainerDetails[]>;
-  /** Returns the most recently observed state. */
   readonly seen: () => StackState | null;
   /** Resolves with the first state that meets the condition. @throws StackError `timeout`, whose message includes `what` */
   readonly until: (
@@ -172,11 +170,11 @@ export type ActionProgress = {
   readonly action: Pick<Action, 'id' | 'label' | 'danger'>;
   readonly targets: readonly Target[];
   readonly literal: readonly string[];
-  /** Epoch ms. */
+  /** The start time in epoch ms. */
   readonly startedAt: number;
   readonly steps: readonly { readonly at: number; readonly text: string }[];
   readonly stage: 'running' | 'stopping' | 'done' | 'failed';
-  /** null until the action has ended. */
+  /** The end time in epoch ms; null while the action is running. */
   readonly endedAt: number | null;
   /** The result message, or the reason for the failure. */
   readonly result: string | null;

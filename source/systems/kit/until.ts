@@ -3,10 +3,7 @@ import { StackError } from '../../base/errors.ts';
 
 type PollOptions = { readonly everyMs: number; readonly deadlineMs: number; readonly what: string };
 
-/**
- * Polls until the result is not null. Retries after any StackError except `rejected`.
- * @throws StackError `timeout`, which includes `what` in its message and has the last error as its cause
- */
+/** Polls until the result is not null, retrying after any StackError except `rejected`. `what` describes the condition. */
 export async function pollUntil<T>(
   request: () => Promise<T | null>,
   { everyMs, deadlineMs, what }: PollOptions,
@@ -22,7 +19,8 @@ export async function pollUntil<T>(
       lastError = error;
     }
     if (performance.now() - startedAt > deadlineMs) {
-      throw new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`, { cause: lastError });
+      const message = `timed out after ${deadlineMs / 1_000} s waiting until ${what}`;
+      throw new StackError('timeout.condition', message, { cause: lastError });
     }
     await sleep(everyMs);
   }

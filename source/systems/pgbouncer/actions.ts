@@ -5,7 +5,7 @@ import { undoLeftoverChanges } from '../kit/actions/settle-first.ts';
 import { findMemberAccess } from '../kit/actions/targets.ts';
 import { previewOf, refusedPreview } from '../kit/preview.ts';
 import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../kit/types.ts';
-import { readPgbouncerStatus, withConsole } from './console.ts';
+import { type AdminConsole, readPgbouncerStatus, withConsole } from './console.ts';
 import type { PgbouncerStatus } from './parse-status.ts';
 import {
   commandFor,
@@ -37,28 +37,27 @@ async function pause(context: ActionRunContext): Promise<string> {
   const access = await findMemberAccess(means, 'pgbouncer', name);
   const before = await readPgbouncerStatus(access);
   const obstacle = pauseObstacle(before);
-  if (obstacle !== null) throw new StackError('precondition', `cannot pause ${name}: ${obstacle}`);
+  if (obstacle !== null) throw new StackError('precondition.cannot-pause', `cannot pause ${name}: ${obstacle}`);
   const scopes = scopesToPause(before);
   const steps = scopes.map((scope) => resumeStep(access, scope));
   await withRollback(means, { what: `pause of ${name}`, steps, undo: (step) => undoPause(access, step) }, async () => {
-    await withConsole(
-      access,
-      async (admin) => {
-        for (const scope of scopes) await admin.run(commandFor('PAUSE', scope));
-      },
-      { timeoutMs: pauseTimeoutMs, signal },
-    ).catch((cause: unknown) => {
+    const pauseAll = async (admin: AdminConsole) => {
+      for (const scope of scopes) await admin.run(commandFor('PAUSE', scope));
+    };
+    await withConsole(access, pauseAll, { timeoutMs: pauseTimeoutMs, signal }).catch((cause: unknown) => {
       if (signal.aborted) throw new StackError('closed', 'cancelled', { cause });
       if (!(cause instanceof StackError) || cause.kind !== 'timeout') throw cause;
-      throw new StackError('timeout', `${cause.message}: PAUSE waits for open transactions to end`, { cause });
+      throw new StackError('timeout.open-transactions', `${cause.message}: PAUSE waits for open transactions to end`, {
+        cause,
+      });
     });
     const after = await readPgbouncerStatus(access);
     if (!scopes.every((scope) => isPaused(after, scope))) {
-      throw new StackError('rejected', `${name} accepted PAUSE but does not report a pause`);
+      throw new StackError('rejected.not-applied', `${name} accepted PAUSE but does not report a pause`);
     }
   });
   await untilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === true);
-  return `${name} is paused: its clients wait`;
+  return `${name} is paused; its clients are waiting`;
 }
 
 /** Uses neither the journal nor its lock, so that nothing can block ending a pause. */
@@ -69,7 +68,7 @@ async function resumeAll(context: ActionRunContext): Promise<string> {
   for (const scope of scopesToResume(await readPgbouncerStatus(access)))
     wasPaused = (await resume(access, scope)) || wasPaused;
   await untilDisplayed(context, (now) => rowOf({ member: name }, now)?.paused === false);
-  return wasPaused ? `${name} goes on` : `${name} was not paused`;
+  return wasPaused ? `${name} was resumed` : `${name} was not paused`;
 }
 
 const base = { scope: 'member', system: 'pgbouncer', many: false, ask: null } as const;
@@ -79,18 +78,18 @@ export const pgbouncerActions: readonly Action[] = [
     ...base,
     id: 'pgbouncer.pause',
     label: 'Pause',
-    does: 'Lets what is under way end, then closes all connections to the database and keeps clients waiting.',
+    does: 'Waits for open transactions to end, then closes all server connections and keeps clients waiting.',
     danger: 'disrupts',
-    unavailable: (target, seen) => (rowOf(target, seen)?.paused ? 'it is paused' : null),
+    unavailable: (target, seen) => (rowOf(target, seen)?.paused ? 'PgBouncer is already paused' : null),
     async preview(context) {
       const status = statusOf(context);
-      if (status === null) return refusedPreview('its console does not answer');
+      if (status === null) return refusedPreview('the PgBouncer admin console did not answer');
       const obstacle = pauseObstacle(status);
       if (obstacle !== null) return refusedPreview(obstacle);
       const clients = status.pools.reduce((sum, pool) => sum + pool.clients, 0);
       return previewOf({
         effects: [
-          `Clients (${clients} now) stay connected and wait until it is resumed; those that wait too long get an error (query_wait_timeout).`,
+          `Clients (${clients} now) stay connected and wait until PgBouncer is resumed; clients that wait too long get an error (query_wait_timeout).`,
           `The pause is rolled back if open transactions do not end within ${pauseTimeoutMs / 1_000} s.`,
           ...(status.isGlobalPauseUnknown
             ? [
@@ -108,19 +107,18 @@ export const pgbouncerActions: readonly Action[] = [
     ...base,
     id: 'pgbouncer.resume',
     label: 'Resume',
-    does: 'Ends a pause.',
+    does: 'Resumes a paused PgBouncer.',
     danger: 'safe',
     unavailable(target, seen) {
       const row = rowOf(target, seen);
-      return row?.paused === false && !row.isGlobalPauseUnknown ? 'it is not paused' : null;
+      return row?.paused === false && !row.isGlobalPauseUnknown ? 'PgBouncer is not paused' : null;
     },
     async preview(context) {
       const status = statusOf(context);
+      const scopes = status === null ? [null] : scopesToResume(status);
       return previewOf({
-        effects: ['Clients that wait go on.'],
-        literal: (status === null ? [null] : scopesToResume(status)).map((scope) =>
-          sanitizeLine(commandFor('RESUME', scope)),
-        ),
+        effects: ['Waiting clients are served again.'],
+        literal: scopes.map((scope) => sanitizeLine(commandFor('RESUME', scope))),
         choices: [{ id: 'go', label: 'resume' }],
       });
     },
@@ -130,18 +128,20 @@ export const pgbouncerActions: readonly Action[] = [
     ...base,
     id: 'pgbouncer.reconnect',
     label: 'Reconnect',
-    does: 'Gives each connection to the database up as soon as no client is at it, and makes new ones.',
+    does: 'Closes each server connection as soon as no client is using it, and opens new ones.',
     danger: 'safe',
     unavailable: () => null,
     preview: async () =>
       previewOf({
-        effects: ['Clients notice nothing. New connections go to where its host leads now.'],
+        effects: [
+          'Clients are not interrupted. New server connections go to the current target of the configured host.',
+        ],
         literal: ['RECONNECT'],
         choices: [{ id: 'go', label: 'reconnect' }],
       }),
     async run({ means, targets }) {
       await withConsole(await findMemberAccess(means, 'pgbouncer', nameOf(targets)), (admin) => admin.run('RECONNECT'));
-      return `${nameOf(targets)} makes its connections anew`;
+      return `${nameOf(targets)} is reopening its server connections`;
     },
   },
 ];

@@ -6,12 +6,7 @@ import type { PgbouncerReport } from './rules.ts';
 export const pgbouncerChanges = (old: PgbouncerReport, now: PgbouncerReport): readonly Difference[] =>
   pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
     if (was.paused === null || is.paused === null || was.paused === is.paused) return [];
-    return [
-      createDifference(
-        'pgbouncer',
-        is.paused ? 'bad' : 'good',
-        `${is.name} ${is.paused ? 'paused' : 'resumed'}`,
-        is.name,
-      ),
-    ];
+    return is.paused
+      ? [createDifference('pgbouncer.paused', 'bad', `${is.name} paused`, is.name)]
+      : [createDifference('pgbouncer.resumed', 'good', `${is.name} resumed`, is.name)];
   });

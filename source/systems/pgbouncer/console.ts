@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import type { Access, Endpoint } from '../../engine/types.ts';
 import { type ProbeConnection, subjectOf } from '../kit/connection.ts';
 import { withMemberTimeout } from '../kit/deadline.ts';
-import { failure, socketFailure } from '../kit/failures.ts';
+import { noEndpointError, socketFailure } from '../kit/failures.ts';
 import { type Fields, textOf } from '../kit/fields.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import { consoleDatabase, type PgbouncerStatus, parsePgbouncer } from './parse-status.ts';
@@ -17,12 +17,8 @@ export type AdminConsole = ProbeConnection & {
 const configMaxAgeMs = 30_000;
 const commandTimeoutMs = 5_000;
 
-export function openConsole(access: Access, endpoint: Endpoint): AdminConsole {
-  const client = openPostgresClient(endpoint, {
-    credentials: access.credentials,
-    database: consoleDatabase,
-    pooled: true,
-  });
+export function openConsole({ credentials }: Access, endpoint: Endpoint): AdminConsole {
+  const client = openPostgresClient(endpoint, { credentials, database: consoleDatabase, pooled: true });
   const run = (command: string) => client.query<Fields>(command);
   let hasState: boolean | undefined;
   let config: { readonly rows: readonly Fields[]; readonly at: number } | undefined;
@@ -58,20 +54,18 @@ export async function withConsole<T>(
   { timeoutMs = commandTimeoutMs, signal }: { readonly timeoutMs?: number; readonly signal?: AbortSignal } = {},
 ): Promise<T> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  if (access.endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+  if (access.endpoint === null) throw noEndpointError(subject);
   if (signal?.aborted) throw new StackError('closed', `the request to ${subject} was cancelled`);
   const admin = openConsole(access, access.endpoint);
   try {
     return await withMemberTimeout(work(admin), timeoutMs, subject, signal);
   } catch (error) {
-    throw error instanceof StackError
-      ? error
-      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
+    if (error instanceof StackError) throw error;
+    throw classifyPostgresError(error, subject) ?? socketFailure(subject, error);
   } finally {
     admin.close();
   }
 }
 
-/** Reads the pooler's current status. @throws StackError */
 export const readPgbouncerStatus = (access: Access): Promise<PgbouncerStatus> =>
   withConsole(access, (admin) => admin.read());

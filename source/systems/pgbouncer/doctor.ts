@@ -1,4 +1,4 @@
-import { duration } from '../../base/format.ts';
+import { duration, plural } from '../../base/format.ts';
 import type { Check } from '../kit/check.ts';
 import { probeResultsOf } from '../kit/facts-state.ts';
 import type { Examination } from '../system.ts';
@@ -15,21 +15,20 @@ const checks: readonly Check[] = [
   {
     id: 'pgbouncer.pool-size',
     area: 'pgbouncer',
-    what: 'the pools fit into the database',
-    why: 'A pool that wants more connections than the database allows makes clients wait for errors.',
+    what: 'the pool sizes fit within max_connections',
+    why: 'If the pools open more connections than the database allows, clients wait and then get errors.',
     mend: 'Lower default_pool_size or set max_db_connections, or raise max_connections.',
     source: `${docs}#default_pool_size`,
     find(facts) {
-      const maxConnections = facts.seen?.report.patroni?.members.flatMap(
-        ({ postgres }) => postgres.maxConnections ?? [],
-      )[0];
+      const members = facts.seen?.report.patroni?.members ?? [];
+      const [maxConnections] = members.flatMap(({ postgres }) => postgres.maxConnections ?? []);
       if (maxConnections === undefined) return [];
       return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, claim: { databases, pools } }) => {
         const sizeOf = (database: string) => databases.find((one) => one.name === database)?.poolSize ?? 0;
         // There is one pool per user and database.
         const wanted = pools.reduce((sum, { database }) => sum + sizeOf(database), 0);
         if (wanted <= maxConnections - reservedConnections) return [];
-        const text = `its ${pools.length} pools may open ${wanted} connections, and the database takes ${maxConnections}, ${reservedConnections} of them for superusers`;
+        const text = `${plural(pools.length, 'pool')} may open ${wanted} connections, but the database allows ${maxConnections}, of which ${reservedConnections} are reserved for superusers`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW POOLS and SHOW DATABASES' }];
       });
     },
@@ -40,7 +39,7 @@ const checks: readonly Check[] = [
     what: 'pools reconnect soon after a failover',
     why: 'A pool opens one connection at a time, so one attempt that hangs or fails during a failover blocks all its clients.',
     mend: 'Set server_connect_timeout = 3 and server_login_retry = 1 in pgbouncer.ini, then run RELOAD.',
-    source: `${docs}#server_connect_timeout; tried with PgBouncer 1.24 before HAProxy 3.0`,
+    source: `${docs}#server_connect_timeout; tested with PgBouncer 1.24 in front of HAProxy 3.0`,
     find(facts) {
       if (!facts.seen?.snapshot.patroni?.length) return [];
       return probeResultsOf(facts, 'pgbouncer').flatMap(({ member, claim: { reconnect } }) => {
@@ -52,7 +51,7 @@ const checks: readonly Check[] = [
         }).filter(([, ms]) => ms > maxReconnectMs);
         if (slow.length === 0) return [];
         const values = slow.map(([name, ms]) => `${name} is ${Number.isFinite(ms) ? duration(ms) : 'disabled'}`);
-        const text = `${values.join(' and ')}: its clients can wait that long after the database is back`;
+        const text = `${values.join(' and ')}, so clients can wait that long after the database has recovered`;
         return [{ level: 'warning' as const, subject: member, text, how: 'SHOW CONFIG' }];
       });
     },

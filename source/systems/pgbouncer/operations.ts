@@ -4,6 +4,8 @@ import { pgbouncerActions } from './actions.ts';
 
 export const operations: Operations = {
   actions: { below: pgbouncerActions },
-  spares: (names) => `${list(names)}: its clients lose their connections, and the other takes new ones.`,
-  breaks: (remaining) => (remaining > 0 ? null : 'No PgBouncer would be left, and clients behind it reach no database'),
+  spares: (names) =>
+    `${list(names)}: clients are disconnected, and the remaining PgBouncer instances accept new connections.`,
+  breaks: (remaining) =>
+    remaining > 0 ? null : 'No PgBouncer would be left, so its clients could not reach any database',
 };

@@ -8,7 +8,7 @@ import type { PgbouncerRow } from './rules.ts';
 
 export const pgbouncerPane: SystemPane = {
   title: 'pgbouncer',
-  key: { label: 'pgbouncer', help: 'PgBouncer and its pools' },
+  key: { label: 'pgbouncer', help: 'Go to the PgBouncer pane' },
   usualLines: 2,
   present: (report) => report.pgbouncer != null,
   content(view, options) {
@@ -23,15 +23,10 @@ export const pgbouncerPane: SystemPane = {
   },
 };
 
-const metricColumn = (
-  id: string,
-  title: string,
-  keepAt: number,
-  read: (row: PgbouncerRow) => number | null,
-): Column<PgbouncerRow> => ({
-  ...{ id, title, kind: 'figure', width: Math.max(4, title.length), keep: keepAt },
-  cell: (row) => count(read(row)),
-  sort: read,
+const countColumn = (id: 'clients' | 'servers', title: string, keep: number): Column<PgbouncerRow> => ({
+  ...{ id, title, kind: 'figure', width: title.length, keep },
+  cell: (row) => count(row[id]),
+  sort: (row) => row[id],
 });
 
 const columns: readonly Column<PgbouncerRow>[] = [
@@ -41,17 +36,17 @@ const columns: readonly Column<PgbouncerRow>[] = [
     cell: (row) => sanitizeText(row.to.join(' ')) || '–',
     sort: (row) => row.to.join(' '),
   },
-  metricColumn('clients', 'CLIENTS', 70, ({ clients }) => clients),
+  countColumn('clients', 'CLIENTS', 70),
   {
-    ...{ id: 'waiting', title: 'WAIT', kind: 'figure', width: 4, keep: 90 },
+    ...{ id: 'waiting', title: 'WAITING', kind: 'figure', width: 7, keep: 90 },
     cell: ({ waiting }) => (waiting ? span(count(waiting), 'warning') : count(waiting)),
     sort: ({ waiting }) => waiting,
   },
   {
-    ...{ id: 'waited', title: 'FOR', kind: 'figure', width: 4, keep: 50 },
+    ...{ id: 'waited', title: 'MAXWAIT', kind: 'figure', width: 7, keep: 50 },
     cell: ({ waitedMs }) => (waitedMs ? duration(waitedMs) : '–'),
     sort: ({ waitedMs }) => waitedMs,
   },
-  metricColumn('servers', 'SERVERS', 60, ({ servers }) => servers),
+  countColumn('servers', 'SERVERS', 60),
   latencyColumn(),
 ];

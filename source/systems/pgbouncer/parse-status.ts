@@ -30,7 +30,7 @@ export type PgbouncerStatus = {
   readonly paused: boolean;
   /** Set if this version does not report a global pause, so `paused` is unreliable. */
   readonly isGlobalPauseUnknown?: true;
-  /** Absent in older recordings. */
+  /** The reconnect delays from SHOW CONFIG; absent in older recordings. */
   readonly reconnect?: ReconnectSettings;
   readonly databases: readonly PgbouncerDatabase[];
   readonly pools: readonly PgbouncerPool[];
@@ -40,6 +40,7 @@ export type PgbouncerStatus = {
 
 /** The admin console is a virtual database that holds no user data. */
 export const consoleDatabase = 'pgbouncer';
+const serverCountColumns = ['sv_active', 'sv_idle', 'sv_used', 'sv_tested', 'sv_login'];
 
 export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'servers', readonly Fields[]>> & {
   /** null if this version has no SHOW STATE. */
@@ -48,13 +49,8 @@ export type PgbouncerShowResults = Readonly<Record<'databases' | 'pools' | 'serv
 };
 
 /** Parses SHOW results by column name, because the columns vary by version (pgbouncer.org/usage.html, "Show commands"). */
-export function parsePgbouncer({
-  databases,
-  pools,
-  servers,
-  state,
-  config = [],
-}: PgbouncerShowResults): PgbouncerStatus {
+export function parsePgbouncer(results: PgbouncerShowResults): PgbouncerStatus {
+  const { databases, pools, servers, state, config = [] } = results;
   const isUserDatabase = (row: Fields) => row.database !== consoleDatabase;
   const open = servers.filter((row) => isUserDatabase(row) && textOf(row.addr) !== '');
   const byAddress = Map.groupBy(open, (row) => `${textOf(row.addr)}:${textOf(String(row.port ?? ''))}`);
@@ -78,10 +74,7 @@ export function parsePgbouncer({
       clients: numberOf(row.cl_active) + numberOf(row.cl_waiting),
       waiting: numberOf(row.cl_waiting),
       waitedMs: 1_000 * numberOf(row.maxwait) + Math.round(numberOf(row.maxwait_us) / 1_000),
-      servers: ['sv_active', 'sv_idle', 'sv_used', 'sv_tested', 'sv_login'].reduce(
-        (sum, name) => sum + numberOf(row[name]),
-        0,
-      ),
+      servers: serverCountColumns.reduce((sum, name) => sum + numberOf(row[name]), 0),
       ...(row.pool_mode === 'session' ? { sessionClients: numberOf(row.sv_active) } : {}),
     })),
     open: Object.fromEntries([...byAddress].map(([address, rows]) => [address, rows.length])),

@@ -32,17 +32,14 @@ export function pauseObstacle(status: PgbouncerStatus): string | null {
   // PAUSE waits until all server connections are released, which in session mode requires a disconnect (doc/usage.md).
   const pools = status.pools.filter(({ sessionClients = 0 }) => sessionClients > 0);
   if (pools.length > 0) {
-    const clients = plural(
-      pools.reduce((sum, { sessionClients = 0 }) => sum + sessionClients, 0),
-      'client',
-    );
+    const clients = pools.reduce((sum, { sessionClients = 0 }) => sum + sessionClients, 0);
     const databases = list([...new Set(pools.map(({ database }) => sanitizeLine(database)))]);
-    return `a pause would wait for ${clients} of ${databases} to disconnect (session mode) and block new clients meanwhile: disconnect them first, or use pool_mode = transaction`;
+    return `a pause would wait for ${plural(clients, 'client')} of ${databases} to disconnect (session mode) and block new clients meanwhile: disconnect them first, or use pool_mode = transaction`;
   }
   if (scopesToPause(status).length > 0) return null;
   return status.paused || status.databases.length > 0
-    ? 'it is already paused'
-    : 'it lists no database to pause, and PgBouncer before 1.19 does not report a global pause';
+    ? 'PgBouncer is already paused'
+    : 'PgBouncer lists no database to pause, and versions before 1.19 do not report a global pause';
 }
 
 /** Resumes one scope and verifies the result. Returns whether it was paused. @throws StackError */
@@ -59,20 +56,16 @@ export async function resume(access: Access, scope: PauseScope): Promise<boolean
       },
     ),
   );
-  if (isPaused(await readPgbouncerStatus(access), scope)) {
-    throw new StackError(
-      'rejected',
-      `${access.member.name} is still paused after ${sanitizeLine(commandFor('RESUME', scope))}`,
-    );
-  }
-  return wasPaused;
+  if (!isPaused(await readPgbouncerStatus(access), scope)) return wasPaused;
+  const command = sanitizeLine(commandFor('RESUME', scope));
+  throw new StackError('rejected.not-applied', `${access.member.name} is still paused after ${command}`);
 }
 
 export const resumeStep = ({ member }: Access, scope: PauseScope): SystemUndo => ({
   op: 'system',
   system: 'pgbouncer',
   action: 'resume',
-  name: scope === null ? `pause of ${member.name}` : `pause of ${sanitizeLine(scope)} at ${member.name}`,
+  name: scope === null ? `pause of ${member.name}` : `pause of ${sanitizeLine(scope)} on ${member.name}`,
   data: { member: member.name, container: member.container, database: scope },
 });
 

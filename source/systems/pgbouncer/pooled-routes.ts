@@ -3,7 +3,7 @@ import { sanitizeLine } from '../../base/format.ts';
 import type { Access, Credentials } from '../../engine/types.ts';
 import { fallbackOnStackError, memberConfig } from '../find/config.ts';
 import { withMemberTimeout } from '../kit/deadline.ts';
-import { socketFailure } from '../kit/failures.ts';
+import { noEndpointError, socketFailure } from '../kit/failures.ts';
 import { classifyPostgresError, openPostgresClient } from '../patroni/ask/postgres-client.ts';
 import type { RunningMember } from '../system.ts';
 import type { PgbouncerFile } from './configuration.ts';
@@ -36,7 +36,7 @@ export async function findPooledRoutes(
   const primaries = ids.filter((id) => id !== null);
   const results = await Promise.all(proxies.map((proxy) => findRoute(proxy, first, primaries)));
   const found = results.filter((result) => typeof result !== 'string');
-  if (found.length === 0) throw new StackError('precondition', results.join('; '));
+  if (found.length === 0) throw new StackError('precondition.no-pooled-route', results.join('; '));
   return found;
 }
 
@@ -57,7 +57,7 @@ async function findRoute(
       try {
         const id = await primaryId(postgres, access.member.name);
         if (id !== null && primaries.includes(id)) return { ...access, postgres };
-        reasons.set(database, id === null ? 'leads to a standby' : 'leads to another server');
+        reasons.set(database, id === null ? 'connects to a standby' : 'connects to a different server');
         break;
       } catch (error) {
         const { kind, message } = toProblem(error);
@@ -68,10 +68,10 @@ async function findRoute(
     }
   }
   const tried = [...reasons].map(([database, reason]) => `${sanitizeLine(database)}: ${reason}`).join('; ');
-  return `no database of ${access.member.name} leads to the primary with a known login (${tried})`;
+  return `cannot reach the primary through ${access.member.name} with any known database and login (${tried})`;
 }
 
-/** Databases and logins, likeliest first. Only names in [databases] work, unless it has `*` (pgbouncer.org/config.html). */
+/** Lists databases and logins, likeliest first. Only names in [databases] work, unless it has `*` (pgbouncer.org/config.html). */
 async function candidatesOf({ engine, details, access }: RunningMember, direct: Postgres) {
   const [config, poolerStatus] = await Promise.all([
     memberConfig(engine, details, pgbouncerDiscovery).catch(fallbackOnStackError(null)),
@@ -95,16 +95,14 @@ async function candidatesOf({ engine, details, access }: RunningMember, direct: 
 
 /** Returns the ID of the server behind a connection, or null if that server is a standby. @throws StackError */
 async function primaryId(postgres: Postgres, subject: string): Promise<string | null> {
-  if (postgres.endpoint === null)
-    throw new StackError('unreachable', `${subject} has no published port and no address`);
+  if (postgres.endpoint === null) throw noEndpointError(subject);
   const client = openPostgresClient(postgres.endpoint, postgres);
   try {
     const [row] = await withMemberTimeout(client.query<{ id: string }>(primaryQuery), attemptTimeoutMs, subject);
     return row?.id ?? null;
   } catch (error) {
-    throw error instanceof StackError
-      ? error
-      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
+    if (error instanceof StackError) throw error;
+    throw classifyPostgresError(error, subject) ?? socketFailure(subject, error);
   } finally {
     client.close();
   }

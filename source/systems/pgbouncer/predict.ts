@@ -16,13 +16,13 @@ const defaults: ReconnectSettings = { connectTimeoutMs: 15_000, loginRetryMs: 15
  * A pool opens one server connection at a time, and server_login_retry counts from the start of the last attempt (src/objects.c,
  * launch_new_connection). An attempt made just before the database is back therefore costs the longer of the two settings.
  */
-export function predictPgbouncer(question: PredictionInput, direct: Prediction): Prediction {
+export function predictPgbouncer(input: PredictionInput, direct: Prediction): Prediction {
   if (direct.maxMs === 0) return direct;
-  const { pgbouncer, patroni } = question.seen.snapshot;
+  const { pgbouncer, patroni } = input.seen.snapshot;
   const statuses = (pgbouncer ?? []).flatMap(({ reading }) => reading.value ?? []);
   const hosts = statuses.flatMap(({ databases }) => databases.map(({ host }) => host));
   const bypassesHaproxy = hosts.length > 0 && hosts.every((host) => host === null || memberAt(patroni ?? [], host));
-  const upstream = bypassesHaproxy ? direct : predictHaproxy(question, direct);
+  const upstream = bypassesHaproxy ? direct : predictHaproxy(input, direct);
   const settings = statuses.length === 0 ? [defaults] : statuses.map(({ reconnect }) => reconnect ?? defaults);
   const hangMs = Math.max(...settings.map(({ connectTimeoutMs }) => connectTimeoutMs));
   const retryMs = Math.max(...settings.map(({ loginRetryMs }) => loginRetryMs));

@@ -31,14 +31,17 @@ const longWaitMs = 1_000;
 /** Returns null if the stack has no PgBouncer. */
 export function assessPgbouncer(
   snapshot: Snapshot,
-  below: DependencyAssessments,
+  assessments: DependencyAssessments,
 ): { readonly report: PgbouncerReport; readonly reasons: readonly Reason[] } | null {
   if (!snapshot.pgbouncer?.length) return null;
   const nodes = withPresence(snapshot.pgbouncer, snapshot);
   const reasons = [
     ...memberReasons(nodes, { system: 'pgbouncer', role: () => null, unknown: false, canLose: null }),
     ...nodes.flatMap(poolReasons),
-    ...staleLeaderReasons(nodes, snapshot.patroni ?? [], [below.patroni?.report, ...(below.patroni?.others ?? [])]),
+    ...staleLeaderReasons(nodes, snapshot.patroni ?? [], [
+      assessments.patroni?.report,
+      ...(assessments.patroni?.others ?? []),
+    ]),
   ];
   return { report: { verdict: worstLevelOf(reasons), members: nodes.map((node) => rowOf(node, snapshot)) }, reasons };
 }
@@ -47,33 +50,31 @@ const currentStatusOf = (node: PgbouncerNode): PgbouncerStatus | null =>
   node.presence === 'current' ? node.claim : null;
 
 function poolReasons(node: PgbouncerNode): readonly Reason[] {
-  const claim = currentStatusOf(node);
-  if (claim === null) return [];
-  const reasonFor = (level: Level, text: string) => createReason('pgbouncer', level, node.name, `${node.name} ${text}`);
-  if (claim.paused) return [reasonFor('down', 'is paused: its clients wait until it is resumed')];
-  const names = (databases: PgbouncerStatus['databases']) => list(databases.map(({ name }) => sanitizeLine(name)));
-  const [paused, disabled] = [
-    claim.databases.filter((one) => one.paused),
-    claim.databases.filter((one) => one.disabled),
-  ];
-  const stalledPools = claim.pools.filter(
+  const status = currentStatusOf(node);
+  if (status === null) return [];
+  const reason = (code: `pgbouncer.${string}`, level: Level, text: string) =>
+    createReason(code, level, node.name, `${node.name} ${text}`);
+  if (status.paused) return [reason('pgbouncer.paused', 'down', 'is paused: its clients wait until it is resumed')];
+  const names = (databases: PgbouncerStatus['databases']) =>
+    `database${databases.length === 1 ? '' : 's'} ${list(databases.map(({ name }) => sanitizeLine(name)))}`;
+  const paused = status.databases.filter((one) => one.paused);
+  const disabled = status.databases.filter((one) => one.disabled);
+  const stalledPools = status.pools.filter(
     ({ database, waiting, waitedMs }) =>
       waiting > 0 && waitedMs >= longWaitMs && !paused.some(({ name }) => name === database),
   );
   // A global pause closes every server connection, but so does a database that refuses them.
-  const mayBePaused = claim.isGlobalPauseUnknown && claim.pools.every(({ servers }) => servers === 0);
-  const hint = mayBePaused ? '; it may be paused, which this version does not report: try Resume' : '';
+  const mayBePaused = status.isGlobalPauseUnknown && status.pools.every(({ servers }) => servers === 0);
+  const hint = mayBePaused ? '; PgBouncer may be paused, which this version does not report: try "Resume"' : '';
+  const pausedText = `has paused ${names(paused)}: clients wait until the pause is ended`;
+  const disabledText = `has disabled ${names(disabled)}: new clients are rejected`;
   return [
-    ...(paused.length > 0
-      ? [reasonFor('down', `holds back the clients of ${names(paused)}, which is paused, until it is resumed`)]
-      : []),
-    ...(disabled.length > 0 ? [reasonFor('degraded', `takes no new clients for ${names(disabled)}: disabled`)] : []),
-    ...stalledPools.map(({ database, user, waiting, waitedMs }) =>
-      reasonFor(
-        'degraded',
-        `has ${plural(waiting, 'client')} waiting for a connection to ${sanitizeLine(database)} as ${sanitizeLine(user)}, the first for ${duration(waitedMs)}${hint}`,
-      ),
-    ),
+    ...(paused.length > 0 ? [reason('pgbouncer.database-paused', 'down', pausedText)] : []),
+    ...(disabled.length > 0 ? [reason('pgbouncer.database-disabled', 'degraded', disabledText)] : []),
+    ...stalledPools.map(({ database, user, waiting, waitedMs }) => {
+      const text = `has ${plural(waiting, 'client')} waiting for a connection to ${sanitizeLine(database)} as ${sanitizeLine(user)} (longest wait ${duration(waitedMs)})${hint}`;
+      return reason('pgbouncer.clients-waiting', 'degraded', text);
+    }),
   ];
 }
 
@@ -89,33 +90,33 @@ function staleLeaderReasons(
   const leaders = clusters.flatMap((cluster) => cluster?.leader ?? []);
   const open = nodes.flatMap((node) => {
     const to = Object.entries(currentStatusOf(node)?.open ?? {});
-    return to.flatMap(([place, count]) => {
-      const member = memberAt(databases, place)?.name;
+    return to.flatMap(([address, count]) => {
+      const member = memberAt(databases, address)?.name;
       return member === undefined ? [] : [{ node, member, count }];
     });
   });
   if (leaders.length === 0 || open.some(({ member }) => leaders.includes(member))) return [];
   return open.map(({ node, member, count }) => {
-    const text = `${node.name} has ${plural(count, 'connection')} to ${member} and none to ${list(leaders)}, which leads`;
-    return createReason('pgbouncer', 'degraded', node.name, text);
+    const text = `${node.name} has ${plural(count, 'connection')} to ${member} but none to the leader (${list(leaders)})`;
+    return createReason('pgbouncer.no-leader-connection', 'degraded', node.name, text);
   });
 }
 
 function rowOf(node: PgbouncerNode, snapshot: Snapshot): PgbouncerRow {
-  const claim = currentStatusOf(node);
+  const status = currentStatusOf(node);
   const sum = (field: 'clients' | 'waiting' | 'servers') =>
-    claim === null ? null : claim.pools.reduce((all, pool) => all + pool[field], 0);
+    status === null ? null : status.pools.reduce((all, pool) => all + pool[field], 0);
   const patroni = snapshot.patroni ?? [];
-  const to = Object.keys(claim?.open ?? {}).map(
-    (place) => (memberAt(patroni, place) ?? memberAt(snapshot.haproxy ?? [], place))?.name ?? place,
+  const to = Object.keys(status?.open ?? {}).map(
+    (address) => (memberAt(patroni, address) ?? memberAt(snapshot.haproxy ?? [], address))?.name ?? address,
   );
   return {
     ...rowReading(node, snapshot.at),
-    paused: claim && (claim.paused || claim.databases.some(({ paused }) => paused)),
-    ...(claim?.isGlobalPauseUnknown ? { isGlobalPauseUnknown: true } : {}),
+    paused: status && (status.paused || status.databases.some(({ paused }) => paused)),
+    ...(status?.isGlobalPauseUnknown ? { isGlobalPauseUnknown: true } : {}),
     clients: sum('clients'),
     waiting: sum('waiting'),
-    waitedMs: claim && Math.max(0, ...claim.pools.map(({ waitedMs }) => waitedMs)),
+    waitedMs: status && Math.max(0, ...status.pools.map(({ waitedMs }) => waitedMs)),
     servers: sum('servers'),
     to: [...new Set(to)],
     latencyMs: node.reading.tookMs,

@@ -9,15 +9,7 @@ export const status: StatusTableSpec<PgbouncerReport> = {
     if (members.some(({ paused }) => paused === null)) return [];
     return [members.some((row) => row.isGlobalPauseUnknown) ? 'global pause unknown (before 1.19)' : 'not paused'];
   },
-  columns: [
-    'MEMBER',
-    'CONNECTED TO',
-    rightCell('CLIENTS'),
-    rightCell('WAIT'),
-    rightCell('SERVERS'),
-    rightCell('RTT'),
-    'NOTE',
-  ],
+  columns: ['MEMBER', 'CONNECTED TO', ...['CLIENTS', 'WAITING', 'SERVERS', 'RTT'].map((one) => rightCell(one)), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.to.join(' ')) || format.none),

@@ -1,7 +1,7 @@
-import { StackError } from '../../../base/errors.ts';
 import { requireSuccess } from '../../../engine/compose/compose.ts';
 import { affectsOtherContainers } from '../../../engine/compose/compose-drift.ts';
 import { profilesOf } from '../../../engine/compose/compose-file.ts';
+import { fallbackOnStackError } from '../../find/config.ts';
 import type { ActionDependencies } from '../types.ts';
 
 const composeTimeoutMs = 180_000;
@@ -27,12 +27,8 @@ export async function reachesFurther(
   container: string,
 ): Promise<boolean> {
   const compose = await dependencies.compose();
-  return affectsOtherContainers(compose.with(profilesOf(compose.project.file)), args, container).catch(
-    (error: unknown) => {
-      if (error instanceof StackError) return true;
-      throw error;
-    },
-  );
+  const run = compose.with(profilesOf(compose.project.file));
+  return affectsOtherContainers(run, args, container).catch(fallbackOnStackError(true));
 }
 
 /** Runs the engine's CLI (`docker` or `podman`). @throws StackError `rejected`, with the CLI's output */

@@ -36,10 +36,7 @@ export function commandsThenShell(
   { shell }: ConsoleContext,
 ): Pick<ConsoleCommand, 'argv' | 'leave' | 'ownStatus'> {
   if (shell === null) return { argv: commands[0]?.split(' ') ?? [], leave: '', ownStatus: true };
-  const [runner] = shell[0] === 'busybox' ? [shell] : [['sh']];
-  return {
-    argv: [...(runner ?? []), '-c', [...commands, `exec ${shell.join(' ')}`].join('; ')],
-    leave: shellExitHint,
-    ownStatus: false,
-  };
+  const runner = shell[0] === 'busybox' ? shell : ['sh'];
+  const script = [...commands, `exec ${shell.join(' ')}`].join('; ');
+  return { argv: [...runner, '-c', script], leave: shellExitHint, ownStatus: false };
 }

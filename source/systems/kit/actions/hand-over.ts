@@ -1,15 +1,12 @@
 import { StackError } from '../../../base/errors.ts';
-import type { ActionRunContext } from '../types.ts';
+import type { ActionRunContext, StackState } from '../types.ts';
 import type { Leadership, SwitchoverContext } from './operations.ts';
 
 /** Patroni needs one or two loops to make another replica the synchronous standby. */
 const candidateTimeoutMs = 45_000;
 export const takeoverTimeoutMs = 45_000;
 
-/**
- * Switches leadership over to the best remaining candidate, and resolves once the leader has changed. Does nothing if
- * there is no leader. @throws StackError
- */
+/** Performs a switchover and waits until the leader has changed. Does nothing if there is no leader. @throws StackError */
 export async function handOver(
   running: SwitchoverContext & Pick<ActionRunContext, 'seen'>,
   leadership: Leadership,
@@ -20,16 +17,11 @@ export async function handOver(
   const leader = leadership.leader((means.seen() ?? running.seen).report);
   if (leader === null) return;
   const candidate = to ?? (await waitForCandidate(running, leadership, without));
-  say(`${leader} hands over to ${candidate}`);
+  say(`switching over from ${leader} to ${candidate}`);
   await leadership.move(running, { leader, candidate });
-  const what = `${candidate} leads instead of ${leader}`;
-  await means.until(
-    ({ report }) => {
-      const now = leadership.leader(report);
-      return now !== null && now !== leader;
-    },
-    { deadlineMs: takeoverTimeoutMs, what, signal },
-  );
+  const what = `${candidate} has taken over from ${leader}`;
+  const hasNewLeader = ({ report }: StackState) => ![null, leader].includes(leadership.leader(report));
+  await means.until(hasNewLeader, { deadlineMs: takeoverTimeoutMs, what, signal });
   say(what);
 }
 
@@ -40,10 +32,10 @@ async function waitForCandidate(
 ): Promise<string> {
   const seen = await means.until((now) => heirs(now, without).length > 0, {
     deadlineMs: candidateTimeoutMs,
-    what: 'a member that can take over',
+    what: 'a failover candidate is available',
     signal,
   });
   const [best] = heirs(seen, without);
-  if (best === undefined) throw new StackError('precondition', 'nobody is there to take over');
+  if (best === undefined) throw new StackError('precondition.no-candidate', 'no failover candidate is available');
   return best;
 }

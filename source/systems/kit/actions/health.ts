@@ -61,5 +61,5 @@ export async function untilSettled(
     seen.snapshot.at >= since &&
     clusterReasons(system, seen).every((text) => known.has(maskNumbers(text))) &&
     settled(before, seen, since);
-  return means.until(fulfilled, { deadlineMs: settleTimeoutMs, what: `${system} has settled`, signal });
+  return means.until(fulfilled, { deadlineMs: settleTimeoutMs, what: `${system} is stable`, signal });
 }

@@ -29,16 +29,12 @@ export type RestartRequirements = {
   /** Decides from the stored data, before anything starts; null if the data is inconclusive. */
   readonly byData?: (context: RestartContext) => Promise<RequiredMembers | null>;
   /** Decides by querying the profile's members once they run; null if none responds. */
-  readonly byMembers: (
-    context: RestartContext & { readonly access: readonly Access[] },
-  ) => Promise<RequiredMembers | null>;
+  readonly byMembers: (context: RestartContext & { access: readonly Access[] }) => Promise<RequiredMembers | null>;
 };
 
 export type RestartContext = {
   readonly roster: readonly DeclaredMember[];
-  /** The services of the compose file. */
   readonly services: readonly ComposeService[];
-  /** The running services. */
   readonly running: ReadonlySet<string | null>;
   /** Maps volume keys in the compose file to the engine's volume names. */
   readonly volumes: ReadonlyMap<string, string>;

@@ -25,7 +25,6 @@ export type Operations = {
     /** Whether the system is still recovering from the pause. If omitted, it recovers immediately. */
     readonly dazed?: (report: Report) => boolean;
   };
-  /** Omitted if the system has no leader. */
   readonly leadership?: Leadership;
   /** Rules for restarting from existing data with only some of the members. */
   readonly needed?: RestartRequirements;
@@ -71,11 +70,7 @@ export type Leadership = {
   /** Whether commits wait for this member's acknowledgement (a synchronous standby). */
   readonly confirms?: (name: string, report: Report) => boolean;
   /** Describes the impact on clients if the leader stops without a switchover. `heir`: a failover candidate exists. */
-  readonly stops: (
-    leader: string,
-    options: { readonly away: MemberOutage; readonly heir: boolean },
-    seen: StackState,
-  ) => string;
+  readonly stops: (leader: string, options: { away: MemberOutage; heir: boolean }, seen: StackState) => string;
   /** Describes the impact of a switchover, as the rest of a sentence that begins with the leader's name. */
   readonly handsOver: string;
   /** Returns the exact requests that a switchover sends. */
@@ -98,10 +93,10 @@ export type MemberOutage = {
   readonly always?: boolean;
 };
 
-/** Formats a message such as `etcd3: etcd keeps its quorum and its leader, with less to spare.` */
+/** Formats a message such as `etcd3: etcd keeps its quorum and its leader, but redundancy is reduced.` */
 export const describeToleratedLoss = (names: readonly string[], what: string, { passing }: MemberOutage): string =>
-  `${list(names)}: ${what}${passing ? '' : ', with less to spare'}.`;
+  `${list(names)}: ${what}${passing ? '' : ', but redundancy is reduced'}.`;
 
 /** Describes how long the downtime lasts when no member takes over. */
 export const describeDowntimeEnd = ({ passing }: MemberOutage): string =>
-  passing ? 'until it is back' : 'until one that can take over is there';
+  passing ? 'until it is back' : 'until a failover candidate is available';

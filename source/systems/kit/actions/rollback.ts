@@ -1,4 +1,4 @@
-import { StackError, toProblem } from '../../../base/errors.ts';
+import { errorCodeOf, StackError, toProblem } from '../../../base/errors.ts';
 import type { Access, Engine } from '../../../engine/types.ts';
 import type { RunUndo } from '../../system.ts';
 import type { ActionDependencies, ActionRunContext, StackState, SystemUndo } from '../types.ts';
@@ -25,25 +25,23 @@ export async function withRollback<T>(
   try {
     result = await apply();
   } catch (cause) {
-    const { kind, message } = toProblem(cause);
+    const problem = toProblem(cause);
+    const [code, message] = [errorCodeOf(problem), problem.message];
     try {
       for (const step of steps.toReversed()) await undo(step);
     } catch (error) {
       await release({ left: true });
-      const left = `the ${what} may be in effect, because the rollback failed (${toProblem(error).message})`;
-      throw new StackError(kind, `${message}; ${left}: run paws-top heal`, { cause });
+      const left = `the ${what} may still be in effect because the rollback failed (${toProblem(error).message})`;
+      throw new StackError(code, `${message}; ${left}: run paws-top heal`, { cause });
     }
     await release();
-    throw new StackError(kind, `${message}; the ${what} is not in effect`, { cause });
+    throw new StackError(code, `${message}; the ${what} is not in effect`, { cause });
   }
   await release();
   return result;
 }
 
-/**
- * Wraps the undo of a change that exists only in a member's memory. The step's data names the `member` and its
- * `container`. If that container was stopped or removed, the change is already gone and the undo is skipped.
- */
+/** Wraps the undo of an in-memory change. It is skipped if the container has stopped, because the change is then gone. */
 export const undoInMemory =
   (undo: (access: Access, step: SystemUndo) => Promise<string | null>): RunUndo =>
   async (step, { engine, access }) => {
@@ -67,7 +65,9 @@ export async function untilDisplayed(
   { means, signal }: ActionRunContext,
   isDisplayed: (seen: StackState) => boolean,
 ): Promise<void> {
-  await means.until(isDisplayed, { deadlineMs: displayTimeoutMs, what: 'the next poll', signal }).catch((error) => {
-    if (!(error instanceof StackError) && !signal.aborted) throw error;
-  });
+  await means
+    .until(isDisplayed, { deadlineMs: displayTimeoutMs, what: 'a poll shows the change', signal })
+    .catch((error) => {
+      if (!(error instanceof StackError) && !signal.aborted) throw error;
+    });
 }

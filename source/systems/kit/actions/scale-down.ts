@@ -87,21 +87,14 @@ export type SwitchoverDependencies = {
 export type ForgetRemovedMembers = {
   readonly kind: string;
   /** `names` are the remaining running services. Returns null if there is nothing to forget. */
-  readonly step: (
-    names: readonly string[],
-    gone: ReadonlySet<string | null>,
-    seen: StackState | null,
-  ) => ProfileStep | null;
-  /** Returns a message if forgetting would resolve all of these reasons, otherwise null. */
+  step(names: readonly string[], gone: ReadonlySet<string | null>, seen: StackState | null): ProfileStep | null;
+  /** Returns a message if forgetting the removed members would resolve all of these verdict reasons, otherwise null. */
   readonly cures: (reasons: readonly Reason[]) => string | null;
-  readonly run: (
-    dependencies: ActionDependencies,
-    options: { readonly say: (text: string) => void; readonly signal: AbortSignal },
-  ) => Promise<unknown>;
+  run(dependencies: ActionDependencies, options: Pick<SwitchoverDependencies, 'say' | 'signal'>): Promise<unknown>;
 };
 
-/** Returns a warning such as `Redis has one member and no spare` if removing members leaves at most one. */
+/** Returns a warning such as `Redis has only one member and no redundancy` if removing members leaves at most one. */
 export function redundancyWarnings(systemTitle: string, { leave, left }: MemberCountChange): readonly string[] {
   if (!leave || left > 1) return [];
-  return [left === 0 ? `${systemTitle} is there no more` : `${systemTitle} has one member and no spare`];
+  return [left === 0 ? `${systemTitle} is removed completely` : `${systemTitle} has only one member and no redundancy`];
 }

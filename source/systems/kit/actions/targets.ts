@@ -50,11 +50,10 @@ export async function findMemberAccess(
   name: string,
 ): Promise<Access> {
   const memberAccess = (await access()).find(({ member }) => member.system === system && member.name === name);
-  if (memberAccess === undefined) throw new StackError('unreachable', `${name}: no way to it is known`);
+  if (memberAccess === undefined) throw new StackError('unreachable.unknown-member', `no address is known for ${name}`);
   return memberAccess;
 }
 
-/** Returns the names of a system's responding members. */
 export const respondingMembers = (system: SystemName, { report }: StackState): readonly string[] =>
   (report[system]?.members ?? []).filter(({ reading }) => reading === 'ok').map(({ name }) => name);
 

@@ -11,10 +11,8 @@ export async function withTemporaryChanges<T>(
   changes: readonly Pick<PreparedSwitchover, 'undo' | 'putBack'>[],
   work: () => Promise<T>,
 ): Promise<T> {
-  const release = await means.keep(
-    what,
-    changes.flatMap(({ undo }) => undo ?? []),
-  );
+  const undoSteps = changes.flatMap(({ undo }) => undo ?? []);
+  const release = await means.keep(what, undoSteps);
   try {
     return await work();
   } finally {
