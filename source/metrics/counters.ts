@@ -43,14 +43,14 @@ export type MetricCounters = {
 
 /** Counts events since startup. Every series starts at 0, because Prometheus's `increase` would miss its first increment. */
 export function createMetricCounters(): MetricCounters {
-  const unwritable = createCounter('unwritable_seconds', 'For how long it took no writes.');
-  const ended = createCounter('incidents', 'Incidents that are over.');
-  const drills = createCounter('drills', 'Drills that have ended.');
-  const drillOutage = createCounter('drill_outage_seconds', 'The outages that drills have measured.');
+  const unwritable = createCounter('unwritable_seconds', 'Time during which the cluster did not accept writes.');
+  const ended = createCounter('incidents', 'Number of incidents that have ended.');
+  const drills = createCounter('drills', 'Number of finished drills.');
+  const drillOutage = createCounter('drill_outage_seconds', 'Total downtime measured by drills.');
   for (const result of results) drills.add({ result }, 0);
   const parts = new Set<StackComponent>();
   const lastRuns = new Map<string, DrillReport>();
-  let before: { readonly at: number; readonly out: readonly MetricLabels[] } = { at: 0, out: [] };
+  let before: { readonly at: number; readonly down: readonly MetricLabels[] } = { at: 0, down: [] };
   let known: readonly Incident[] = [];
 
   function initSystemSeries(system: StackComponent): void {
@@ -64,14 +64,14 @@ export function createMetricCounters(): MetricCounters {
 
   return {
     see({ report, incidents }, at) {
-      for (const labels of before.out) unwritable.add(labels, Math.round(at - before.at) / 1_000);
-      const out: MetricLabels[] = [];
+      for (const labels of before.down) unwritable.add(labels, Math.round(at - before.at) / 1_000);
+      const down: MetricLabels[] = [];
       for (const { labels, report: own } of labelledClustersOf(report)) {
         initSystemSeries(labels.system);
         if (isWriteTarget(labels.system)) unwritable.add(labels, 0);
-        if (isWritable(labels.system, own) === false) out.push(labels);
+        if (isWritable(labels.system, own) === false) down.push(labels);
       }
-      before = { at, out };
+      before = { at, down };
       if (incidents === known) return;
       // Count an incident when it ends, because its cause may be reported late.
       const counted = new Set(known.flatMap(({ id, to }) => (to === null ? [] : id)));
@@ -105,9 +105,9 @@ export function createMetricCounters(): MetricCounters {
       );
       return [
         ...[unwritable, ended, drills, drillOutage].map(({ family }) => family()),
-        gauge('incident_open', 'Whether an incident goes on.', open),
-        gauge('drill_last_timestamp_seconds', 'When the last run of a drill broke something.', began),
-        gauge('drill_last_outage_seconds', 'The outage in the last run of a drill.', outages),
+        gauge('incident_open', 'Whether an incident is in progress.', open),
+        gauge('drill_last_timestamp_seconds', 'Time when the last run of the drill injected its fault.', began),
+        gauge('drill_last_outage_seconds', 'Downtime in the last run of the drill.', outages),
       ];
     },
   };

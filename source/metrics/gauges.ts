@@ -15,29 +15,26 @@ type Cluster = {
   readonly report: SystemTypes['report'];
 };
 
-export const labelledClustersOf = (whole: Report): readonly Cluster[] =>
+export const labelledClustersOf = (stack: Report): readonly Cluster[] =>
   systemNames.flatMap((system) =>
-    clustersIn(whole, system).map(({ name, report }) => ({
-      labels: { system, cluster: name },
+    clustersIn(stack, system).map(({ name: cluster, report }) => ({
+      labels: { system, cluster },
       kind: systems[system],
       report,
     })),
   );
 
-export const gauge = (name: string, help: string, samples: readonly MetricSample[]): MetricFamily => ({
-  name,
-  type: 'gauge',
-  help,
-  samples,
-});
+export function gauge(name: string, help: string, samples: readonly MetricSample[]): MetricFamily {
+  return { name, type: 'gauge', help, samples };
+}
 
 const verdictLegend = Object.entries(levelRanks)
   .map(([level, rank]) => `${rank} ${level}`)
   .join(', ');
 
 /** Returns the gauges that describe the current state of the stack. */
-export function gaugesOf({ report: whole, snapshot }: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
-  const clusters = labelledClustersOf(whole);
+export function gaugesOf({ report: stack, snapshot }: Pick<StackView, 'report' | 'snapshot'>): readonly MetricFamily[] {
+  const clusters = labelledClustersOf(stack);
   const perCluster = (read: (cluster: Cluster) => MetricSample[1]) =>
     clusters.map((one): MetricSample => [one.labels, read(one)]);
   const perMember = (read: (row: RowReading, cluster: Cluster) => MetricSample[1]) =>
@@ -63,18 +60,16 @@ export function gaugesOf({ report: whole, snapshot }: Pick<StackView, 'report' |
     return kind.hasMoved === undefined ? null : new Set(own.map(({ client }) => client)).size;
   });
   return [
-    gauge('stack_info', 'The stack that is watched.', [[{ stack: whole.stack, profile: whole.profile ?? '' }, 1]]),
-    gauge('stack_verdict', `The verdict on the whole stack: ${verdictLegend}.`, [
-      [{}, levelRanks[whole.verdict.level]],
-    ]),
-    gauge('verdict', `The verdict on a cluster: ${verdictLegend}.`, verdicts),
-    gauge('tolerance_members', 'How many members, any, it may lose at once.', tolerance),
-    gauge('writable', 'Whether it takes writes.', writable),
-    gauge('members', 'How many members it should have.', members),
-    gauge('stranded_clients', 'Clients that hold on to a former leader.', stranded),
+    gauge('stack_info', 'The monitored stack.', [[{ stack: stack.stack, profile: stack.profile ?? '' }, 1]]),
+    gauge('stack_verdict', `Health of the whole stack: ${verdictLegend}.`, [[{}, levelRanks[stack.verdict.level]]]),
+    gauge('verdict', `Health of the cluster: ${verdictLegend}.`, verdicts),
+    gauge('tolerance_members', 'Number of members that the cluster can lose at the same time.', tolerance),
+    gauge('writable', 'Whether the cluster accepts writes.', writable),
+    gauge('members', 'Expected number of members in the cluster.', members),
+    gauge('stranded_clients', 'Number of clients still connected to a former leader.', stranded),
     gauge('member_up', 'Whether the member answers.', up),
-    gauge('member_leader', 'Whether the member leads.', leads),
-    gauge('member_lag_bytes', 'How far a replica is behind its leader.', memberMetric('lagBytes')),
-    gauge('member_lag_entries', 'How many Raft entries it is behind the furthest member.', memberMetric('lag')),
+    gauge('member_leader', 'Whether the member is the leader.', leads),
+    gauge('member_lag_bytes', 'Replication lag of the replica behind its leader.', memberMetric('lagBytes')),
+    gauge('member_lag_entries', 'Number of Raft entries behind the most advanced member.', memberMetric('lag')),
   ];
 }

@@ -14,20 +14,22 @@ export async function serveMetrics(
 ): Promise<{ readonly url: string; close(): void }> {
   const [, host = '127.0.0.1', port] = /^(?:([\w.-]+|\[[\da-f:.]+\]):)?(\d+)$/i.exec(listen) ?? [];
   if (!(Number(port) < 65_536))
-    throw new StackError('usage', '--listen takes HOST:PORT, as 0.0.0.0:9464, a port, or none');
+    throw new StackError(
+      'usage.invalid-value',
+      'invalid --listen: expected HOST:PORT (such as 0.0.0.0:9464), a port, or "none"',
+    );
   const server = createServer(({ url = '', headers }, response) => {
     const respond = (status: number, text: string, type = 'text/plain'): void =>
       void response.writeHead(status, { 'content-type': type }).end(text);
-    if (url.split('?')[0] !== '/metrics') return respond(404, 'paws-top has its metrics at /metrics\n');
+    if (url.split('?')[0] !== '/metrics') return respond(404, 'not found; paws-top serves its metrics at /metrics\n');
     const families = read();
-    if (families === null) return respond(503, 'the members have not been asked yet\n');
+    if (families === null) return respond(503, 'the members have not been polled yet\n');
     const format = headers.accept?.includes('application/openmetrics-text') ? 'openMetrics' : 'prometheus';
     respond(200, formatMetrics(families, format), metricsContentTypes[format]);
   });
   await once(server.listen(Number(port), host.replace(/[[\]]/g, '')), 'listening').catch((cause: unknown) => {
-    throw new StackError('precondition', `can't listen on ${listen}; --listen takes another address, or none`, {
-      cause,
-    });
+    const message = `cannot listen on ${listen}; pass another address to --listen, or "none"`;
+    throw new StackError('precondition.cannot-listen', message, { cause });
   });
   return {
     url: `http://${host}:${(server.address() as AddressInfo).port}/metrics`,

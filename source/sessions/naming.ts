@@ -23,10 +23,7 @@ export function createClientNamer(memberAccess: Access) {
   let known: ReadonlyMap<string, string | undefined> = new Map();
 
   return {
-    async ofSessions(
-      sessions: readonly Session[],
-      { containers }: SessionContext,
-    ): Promise<(session: Session) => string> {
+    async ofSessions(sessions: readonly Session[], { containers }: SessionContext) {
       const byAddress = containersByAddress(containers);
       const isNew = ({ id, address }: Session): boolean =>
         address !== null && !byAddress.has(address) && !known.has(id);
@@ -39,7 +36,7 @@ export function createClientNamer(memberAccess: Access) {
         const found = programsBySession(here, sockets, queriedAtUptimeS);
         known = new Map(sessions.map(({ id }) => [id, found.get(id)]));
       }
-      return (one) =>
+      return (one: Session): string =>
         byAddress.get(one.address ?? '') ??
         known.get(one.id) ??
         (isLocalSession(one) ? memberAccess.member.name : String(one.address));

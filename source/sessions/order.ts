@@ -21,7 +21,7 @@ export function toBlockingTree(rows: readonly SessionRow[]): readonly BlockingTr
     const blockers = blockersOf(row);
     const blocker = blockers.find(({ blockedBy }) => blockedBy.length > 0) ?? blockers[0];
     // In a deadlock, which lasts until PostgreSQL aborts one side, the later row becomes the root.
-    if (blocker !== undefined && !leadsTo(parentOf, blocker, row)) parentOf.set(row, blocker);
+    if (blocker !== undefined && !isDescendantOf(parentOf, blocker, row)) parentOf.set(row, blocker);
   }
   const waitersOf = Map.groupBy(parentOf.keys(), (row) => parentOf.get(row));
   const flattenSubtree = (row: SessionRow, depth: number): readonly BlockingTreeSession[] => {
@@ -44,7 +44,7 @@ export function toBlockingTree(rows: readonly SessionRow[]): readonly BlockingTr
 const longestFirst = (a: SessionRow, b: SessionRow): number =>
   (a.state === 'idle' && b.state === 'idle' ? 0 : b.sinceMs - a.sinceMs) || (a.key < b.key ? -1 : 1);
 
-function leadsTo(parentOf: ReadonlyMap<SessionRow, SessionRow>, from: SessionRow, to: SessionRow): boolean {
+function isDescendantOf(parentOf: ReadonlyMap<SessionRow, SessionRow>, from: SessionRow, to: SessionRow): boolean {
   for (let at: SessionRow | undefined = from; at !== undefined; at = parentOf.get(at)) if (at === to) return true;
   return false;
 }

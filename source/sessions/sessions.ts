@@ -14,7 +14,7 @@ import type { SessionSource } from './views.ts';
 
 const everyMs = 1_000;
 /** Minimum interval between rediscoveries, which run when a member or client may have moved or appeared. */
-const surveyEveryMs = 3_000;
+const rediscoverEveryMs = 3_000;
 
 type SessionsDependencies = {
   /** Discovers the monitored members and their endpoints. */
@@ -28,7 +28,7 @@ type OpenSources = Map<string, { readonly way: Access; readonly source: SessionS
 /** Polls the client sessions of all members for as long as a sessions view is open. */
 export function createSessions({ survey, report }: SessionsDependencies): SessionMonitor {
   const latest = createStore<SessionsState>();
-  let surveyed: SessionContext | null = null;
+  let discovered: SessionContext | null = null;
 
   async function watch(view: SessionView, isPaused: () => boolean, signal: AbortSignal): Promise<void> {
     const { merged, unnamed } = await import('./views.ts');
@@ -38,39 +38,37 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
     };
     signal.addEventListener('abort', close);
     let context: SessionContext | null = null;
-    let surveyedAt = 0;
-    let surveyedFingerprint = '';
+    let discoveredAt = 0;
+    let discoveredFingerprint = '';
 
     async function poll(): Promise<SessionsState> {
       if (context === null) {
         context = await survey();
-        surveyed = context;
-        surveyedAt = performance.now();
-        await follow(opened, view, signal.aborted ? [] : context.access);
+        discovered = context;
+        discoveredAt = performance.now();
+        await updateSources(opened, view, signal.aborted ? [] : context.access);
       }
       const currentContext = context;
       const answers = await Promise.allSettled(
-        [...opened.values()].map(({ way, source }) => source.ask(placeOf(way.member, report()), currentContext)),
+        [...opened.values()].map(({ way, source }) => source.ask(describeMember(way.member, report()), currentContext)),
       );
-      const seen = merged(
+      const state = merged(
         answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : [])),
         answers.flatMap((answer) => (answer.status === 'rejected' ? [toProblem(answer.reason).message] : [])),
       );
       const running = report()?.containers.filter(({ state }) => state === 'running');
-      const fingerprint = `${running?.map(({ name }) => name)} ${unnamed(seen)}`;
-      if (
-        performance.now() - surveyedAt >= surveyEveryMs &&
-        (seen.unread.length > 0 || fingerprint !== surveyedFingerprint)
-      ) {
-        surveyedFingerprint = fingerprint;
+      const fingerprint = `${running?.map(({ name }) => name)} ${unnamed(state)}`;
+      const mayHaveChanged = state.unread.length > 0 || fingerprint !== discoveredFingerprint;
+      if (mayHaveChanged && performance.now() - discoveredAt >= rediscoverEveryMs) {
+        discoveredFingerprint = fingerprint;
         context = null;
       }
-      return seen;
+      return state;
     }
 
     const isWanted = (): boolean => !signal.aborted && (!isPaused() || latest.get() === null);
     while (!signal.aborted) {
-      const over = sleep(everyMs, undefined, { signal }).catch(() => {}); // the view was closed
+      const nextPoll = sleep(everyMs, undefined, { signal }).catch(() => {}); // the view was closed
       if (isWanted()) {
         const state = await poll().catch((error: unknown) => ({
           rows: [],
@@ -79,14 +77,14 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
         }));
         if (isWanted()) latest.publish(state);
       }
-      await over;
+      await nextPoll;
     }
     close();
   }
 
   async function memberOf({ system, member }: SessionRow) {
-    const way = surveyed?.access.find((one) => one.member.system === system && one.member.name === member);
-    if (way === undefined) throw new StackError('precondition', `${member} is not here any more`);
+    const way = discovered?.access.find((one) => one.member.system === system && one.member.name === member);
+    if (way === undefined) throw new StackError('precondition.member-gone', `${member} is no longer in the stack`);
     const { clients, title }: System = systems[system];
     return { way, title, ...(await clients?.()) };
   }
@@ -105,13 +103,13 @@ export function createSessions({ survey, report }: SessionsDependencies): Sessio
     },
     async explain(row) {
       const { way, title, explain } = await memberOf(row);
-      if (explain === undefined) throw new StackError('rejected', `${title} makes no plans`);
+      if (explain === undefined) throw new StackError('rejected.no-plan', `${title} has no query plans`);
       return explain(way, row);
     },
   };
 }
 
-async function follow(opened: OpenSources, view: SessionView, access: readonly Access[]): Promise<void> {
+async function updateSources(opened: OpenSources, view: SessionView, access: readonly Access[]): Promise<void> {
   const { openSessionSource } = await import('./views.ts');
   const accessByKey = new Map(access.map((way) => [JSON.stringify(way), way]));
   for (const [key, { source }] of opened) {
@@ -125,7 +123,7 @@ async function follow(opened: OpenSources, view: SessionView, access: readonly A
   }
 }
 
-function placeOf({ system, name }: Member, report: Report | null): Omit<RowMember, 'key'> {
+function describeMember({ system, name }: Member, report: Report | null): Omit<RowMember, 'key'> {
   const { leader, writes }: System = systems[system];
   const row = report === null ? undefined : membersIn(report, system).find((one) => one.name === name);
   return {

@@ -25,7 +25,7 @@ export type SessionSource = {
   close(): void;
 };
 
-const placed = <T extends { readonly id: string }>(
+const withMember = <T extends { readonly id: string }>(
   at: Omit<RowMember, 'key'>,
   all: readonly T[],
 ): readonly (T & RowMember)[] => all.map((one) => ({ ...one, ...at, key: sessionKeyOf(at, one.id) }));
@@ -71,16 +71,16 @@ export async function openSessionSource(view: SessionView, access: Access): Prom
       return from(clients?.slow, (slow, at, { containers }) => {
         const byAddress = containersByAddress(containers);
         return {
-          slow: placed(at, slow).map((one) => ({
+          slow: withMember(at, slow).map((one) => ({
             ...one,
             client: byAddress.get(one.address) ?? (one.application || one.address),
           })),
         };
       });
     case 'refusals':
-      return from(clients?.refusals, (refusals, at) => ({ refusals: placed(at, refusals) }));
+      return from(clients?.refusals, (refusals, at) => ({ refusals: withMember(at, refusals) }));
     case 'keys':
-      return from(clients?.keys, ({ largest, ...scan }, at) => ({ keys: placed(at, largest), scans: [scan] }));
+      return from(clients?.keys, ({ largest, ...scan }, at) => ({ keys: withMember(at, largest), scans: [scan] }));
   }
 }
 
@@ -115,7 +115,7 @@ function summarizeClient(
   client: string,
   sessions: readonly SessionRow[],
 ): ClientConnectionGroup {
-  const states = Map.groupBy(sessions, ({ state, blockedBy }) => (blockedBy.length > 0 ? 'held up' : state));
+  const states = Map.groupBy(sessions, ({ state, blockedBy }) => (blockedBy.length > 0 ? 'blocked' : state));
   return {
     ...at,
     key: sessionKeyOf(at, client),
@@ -127,7 +127,6 @@ function summarizeClient(
   };
 }
 
-/** Merges the results of all members and sorts each list. */
 export const merged = (parts: readonly MemberSessionData[], unread: readonly string[]): SessionsState => ({
   rows: toBlockingTree(parts.flatMap(({ rows = [] }) => rows)),
   talks: parts.flatMap(({ talks = [] }) => talks).sort((a, b) => a.client.localeCompare(b.client, 'en')),

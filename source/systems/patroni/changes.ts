@@ -3,76 +3,59 @@ import { list } from '../../base/format.ts';
 import { maxOrNull } from '../../base/members.ts';
 import type { Difference } from '../../stack/differences.ts';
 import type { PatroniReport } from '../../stack/report.ts';
-import { createDifference, type DifferenceLevel, fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
+import { fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
 import type { FactMeaning } from '../system.ts';
 import { isSyncRole } from './rows.ts';
 
+/** Describes that maintenance mode was turned on or off. */
+export const maintenanceModeEvent = (isOn: boolean) =>
+  ({
+    code: isOn ? 'patroni.maintenance-on' : 'patroni.maintenance-off',
+    level: isOn ? 'warning' : 'good',
+    text: isOn ? 'maintenance mode on: no automatic failover' : 'maintenance mode off',
+    ...fact('patroni.paused', isOn ? 'yes' : 'no'),
+  }) as const;
+
 /** Lists the changes between two reports: leader, writability, sync standbys, maintenance mode and streaming. */
 export function patroniChanges(old: PatroniReport, now: PatroniReport): Difference[] {
-  const change = (level: DifferenceLevel, text: string, subject: string | null = null) =>
-    createDifference('patroni', level, text, subject);
+  const changes: Difference[] = [];
+  const add = (code: `patroni.${string}`, level: Difference['level'], text: string, more: Partial<Difference>) =>
+    changes.push({ source: 'patroni', subject: null, level, code, text, ...more });
+  const { leader, writable } = now;
+  if (old.leader !== leader && leader === null)
+    add('patroni.leader-lost', 'bad', 'no leader', fact('patroni.leader', null));
+  else if (old.leader !== leader) {
+    // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
+    const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
+    const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
+    const text = `${leader} became leader · timeline ${formatTransition(oldTimeline, now.timeline)}`;
+    add('patroni.leader-changed', 'info', text, { subject: leader, ...fact('patroni.leader', leader, ...timeline) });
+  }
+  if (writable !== null && writable !== old.writable) {
+    const writes = fact('patroni.writable', writable ? 'yes' : 'no');
+    if (writable)
+      add('patroni.writable', 'good', `${leader ?? 'the primary'} is writable`, { subject: leader, ...writes });
+    else add('patroni.not-writable', 'bad', 'not writable', writes);
+  }
   const syncOf = (report: PatroniReport) => report.members.filter((row) => isSyncRole(row.role)).map((row) => row.name);
   const [oldSync, newSync] = [list(syncOf(old)), list(syncOf(now))];
-  // While there is no leader the cluster has no timeline, so use the highest timeline of its members.
-  const oldTimeline = old.timeline ?? maxOrNull(old.members.map((row) => row.timeline));
-  const timeline = now.timeline === null ? [] : [{ topic: 'patroni.timeline', value: `${now.timeline}` }];
-  return [
-    ...(old.leader !== now.leader
-      ? [
-          now.leader === null
-            ? { ...change('bad', 'no leader'), ...fact('patroni.leader', null) }
-            : {
-                ...change(
-                  'info',
-                  `${now.leader} leads · TL ${formatTransition(oldTimeline, now.timeline)}`,
-                  now.leader,
-                ),
-                ...fact('patroni.leader', now.leader, ...timeline),
-              },
-        ]
-      : []),
-    ...(now.writable !== null && now.writable !== old.writable
-      ? [
-          now.writable
-            ? {
-                ...change('good', `${now.leader ?? 'the primary'} is writable`, now.leader),
-                ...fact('patroni.writable', 'yes'),
-              }
-            : { ...change('bad', 'not writable'), ...fact('patroni.writable', 'no') },
-        ]
-      : []),
-    ...(oldSync !== newSync && now.leader !== null
-      ? [
-          newSync === ''
-            ? { ...change('warning', 'no sync standby'), ...fact('patroni.sync', null) }
-            : {
-                ...change('info', `sync standby ${oldSync === '' ? '' : `${oldSync} → `}${newSync}`),
-                ...fact('patroni.sync', syncOf(now).join(', ')),
-              },
-        ]
-      : []),
-    ...(old.paused !== now.paused
-      ? [
-          {
-            ...change(now.paused ? 'warning' : 'good', now.paused ? 'paused: no automatic failover' : 'resumed'),
-            ...fact('patroni.paused', now.paused ? 'yes' : 'no'),
-          },
-        ]
-      : []),
-    ...pairRowsByName(old.members, now.members).flatMap(({ was, is }) => {
-      const streamed = was.state === 'streaming';
-      const streams = is.state === 'streaming';
-      return [
-        ...(streams && !streamed ? [change('good', `${is.name} streams`, is.name)] : []),
-        ...(streamed && !streams && is.reading === 'ok' && is.name !== now.leader
-          ? [change('warning', `${is.name} does not stream (${is.state ?? 'unknown'})`, is.name)]
-          : []),
-        ...(is.pendingRestart && !was.pendingRestart
-          ? [change('info', `${is.name} waits for a restart`, is.name)]
-          : []),
-      ];
-    }),
-  ];
+  if (oldSync !== newSync && leader !== null) {
+    const sync = fact('patroni.sync', syncOf(now).join(', ') || null);
+    if (newSync === '') add('patroni.sync-standby-lost', 'warning', 'no sync standby', sync);
+    else add('patroni.sync-standby-changed', 'info', `sync standby ${oldSync && `${oldSync} → `}${newSync}`, sync);
+  }
+  if (old.paused !== now.paused)
+    changes.push({ source: 'patroni', subject: null, ...maintenanceModeEvent(now.paused) });
+  for (const { was, is } of pairRowsByName(old.members, now.members)) {
+    const { name: subject, state } = is;
+    if (state === 'streaming' && was.state !== state)
+      add('patroni.streaming', 'good', `${subject} is streaming`, { subject });
+    if (was.state === 'streaming' && was.state !== state && is.reading === 'ok' && subject !== leader)
+      add('patroni.not-streaming', 'warning', `${subject} is not streaming (${state ?? 'unknown'})`, { subject });
+    if (is.pendingRestart && !was.pendingRestart)
+      add('patroni.restart-pending', 'info', `${subject} requires a restart`, { subject });
+  }
+  return changes;
 }
 
 export function interpretPatroniFact({ topic, value }: Fact): FactMeaning {

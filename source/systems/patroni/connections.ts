@@ -36,7 +36,7 @@ export const postgresConnections: ConnectionStringsBuilder = (memberConnections,
     ],
     inside: [
       ...networkConnectionStrings(inside),
-      ...proxies.inside.map((place) => singleHostConnection(`in its network: ${place.name}`, inside, place, note)),
+      ...proxies.inside.map((place) => singleHostConnection(`inside the network: ${place.name}`, inside, place, note)),
     ],
   };
 };
@@ -92,7 +92,7 @@ function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionStr
       multiHostClients,
       (password) =>
         libpqUri(postgres, password, `target_session_attrs=prefer-standby&connect_timeout=${connectTimeoutSeconds}`),
-      'Connects to a replica, else to the leader; requires libpq 14 or later. A replica may lag behind.',
+      'Connects to a replica, or to the leader if there is none; requires libpq 14 or later. A replica may lag behind.',
     ),
     buildConnectionString('JDBC: writes', ['JDBC'], (password) => jdbcUrl(postgres, password)),
     buildConnectionString(
@@ -110,7 +110,7 @@ function hostConnectionStrings(postgres: PostgresTarget): readonly ConnectionStr
     ...places
       .filter(({ name }) => name === leader)
       .map((place) =>
-        singleHostConnection(`the leader now, ${place.name}`, postgres, place, 'It does not follow the leader.'),
+        singleHostConnection(`current leader, ${place.name}`, postgres, place, 'This URL does not follow a failover.'),
       ),
   ];
 }
@@ -156,12 +156,11 @@ function nodeSnippet({ places, user }: PostgresTarget, password: PasswordFormatt
   return nodePostgresSnippet({ places, options, timeoutMs: connectTimeoutSeconds * 1_000 });
 }
 
-/** Connection strings for containers on the same network. */
 const networkConnectionStrings = (postgres: PostgresTarget): readonly ConnectionString[] =>
   postgres.places.length === 0
     ? []
     : [
-        buildConnectionString('in its network: libpq', multiHostClients, (password) =>
+        buildConnectionString('inside the network: libpq', multiHostClients, (password) =>
           libpqUri(postgres, password, readWriteParameters),
         ),
       ];
@@ -171,11 +170,9 @@ function proxiesOf(
   members: readonly Access[],
   memberConnections: MemberConnections,
 ): { readonly here: readonly MemberAddress[]; readonly inside: readonly MemberAddress[] } {
+  const patroniMembers = members.map(({ member }) => member);
   const isMember = ([name, address]: readonly [string, string]): boolean =>
-    memberAt(
-      members.map(({ member }) => member),
-      address,
-    ) !== null || members.some(({ member }) => member.name === name);
+    memberAt(patroniMembers, address) !== null || patroniMembers.some((member) => member.name === name);
   const found = connectionsOfSystem('haproxy', memberConnections).flatMap((proxy) => {
     const routes = Object.values((proxy.told ?? {}) as HaproxyConfiguration['routes']);
     const port = routes.find(

@@ -22,12 +22,8 @@ function failoverLagOf({ claim }: PatroniNode, { lagBytes }: PatroniRow, leader:
 }
 
 /** Whether Patroni would promote the replica, not considering synchronous mode. */
-const isFailoverCandidate = (
-  node: PatroniNode,
-  row: PatroniRow,
-  leader: PatroniNode,
-  maximumLagBytes: number,
-): boolean => !isNoFailover(row) && failoverLagOf(node, row, leader) <= maximumLagBytes;
+const isFailoverCandidate = (node: PatroniNode, row: PatroniRow, leader: PatroniNode, maxLagBytes: number): boolean =>
+  !isNoFailover(row) && failoverLagOf(node, row, leader) <= maxLagBytes;
 
 /**
  * Explains why no responsive replica can replace a lost leader, and what to do, as a sentence fragment; null if one
@@ -46,21 +42,18 @@ export function noCandidateReason(
   const obstacles = replicas.map(({ node, row }) => {
     if (isNoFailover(row)) return `${node.name} is tagged nofailover`;
     const lag = failoverLagOf(node, row, null);
-    return lag > maximumLagBytes ? `${node.name} lacks ${bytes(lag)}` : null;
+    return lag > maximumLagBytes ? `${node.name} is ${bytes(lag)} behind` : null;
   });
-  if (replicas.every(({ row }) => isNoFailover(row))) {
-    const names = list(replicas.map(({ node }) => node.name));
-    return `nobody may take over: ${names} tagged nofailover; take the tag out of its configuration: patronictl reload CLUSTER`;
-  }
-  const remedy = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
+  const names = list(replicas.map(({ node }) => node.name));
+  if (replicas.every(({ row }) => isNoFailover(row)))
+    return `no failover candidate: nofailover is set on ${names}; remove the tag from the configuration and run patronictl reload CLUSTER`;
+  const remedy = 'start the last leader, or promote a replica manually (patronictl failover) and accept data loss';
   const reasons = obstacles.filter((text) => text !== null);
-  if (reasons.length === replicas.length) {
-    return `nobody may take over: ${list(reasons)} (maximum_lag_on_failover is ${bytes(maximumLagBytes)}); ${remedy}`;
-  }
+  if (reasons.length === replicas.length)
+    return `no failover candidate: ${list(reasons)} (maximum_lag_on_failover is ${bytes(maximumLagBytes)}); ${remedy}`;
   const hasSyncStandby = replicas.some(({ node }) => node.claim?.syncStandby === true);
   if (syncMode !== 'on' || hasSyncStandby || replicas.length === nodes.length) return null;
-  const names = list(replicas.map(({ node }) => node.name));
-  return `only the last leader or its sync standby may take over, not ${names}; ${remedy}`;
+  return `only the last leader or its sync standby can be promoted, not ${names}; ${remedy}`;
 }
 
 /** Returns how many members the cluster can lose and still have a writable primary. */
@@ -68,28 +61,18 @@ export function failureTolerance(
   nodes: readonly PatroniNode[],
   leader: PatroniNode,
   members: readonly PatroniRow[],
-  rules: {
-    readonly syncMode: PatroniReport['syncMode'];
-    readonly maximumLagBytes: number;
-    readonly strict: boolean;
-  },
+  { syncMode: mode, maximumLagBytes, strict }: FailoverRules & { readonly strict: boolean },
 ): number {
   const candidates = members.filter((entry, index) => {
     const node = nodes[index];
     if (node === undefined || node === leader || node.presence !== 'current' || !isStreaming(node, leader))
       return false;
-    return isFailoverCandidate(node, entry, leader, rules.maximumLagBytes);
+    return isFailoverCandidate(node, entry, leader, maximumLagBytes);
   });
   const confirming = candidates.filter((entry) => isSyncRole(entry.role));
   const setting = parseSyncNames(leader.postgres.value?.synchronousStandbyNames ?? '');
   const voters = members.filter((entry) => entry.role === 'quorum_standby').length;
   const quorum =
     setting.mode === 'quorum' ? { needed: setting.needed, of: setting.names.length } : { needed: 1, of: voters };
-  return patroniTolerance({
-    mode: rules.syncMode,
-    candidates: candidates.length,
-    confirming: confirming.length,
-    quorum,
-    strict: rules.strict,
-  });
+  return patroniTolerance({ mode, candidates: candidates.length, confirming: confirming.length, quorum, strict });
 }

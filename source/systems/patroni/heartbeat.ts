@@ -74,12 +74,5 @@ async function sweepLegacyTable(
 
 export const openPostgresProof: OpenWriteTest = (access) => {
   const client = openMemberPostgresClient(access);
-  return {
-    ready: async () => {
-      await client.ready();
-      return true;
-    },
-    write: markersOn(client).probe,
-    close: () => client.close(),
-  };
+  return { ready: () => client.ready().then(() => true), write: markersOn(client).probe, close: () => client.close() };
 };

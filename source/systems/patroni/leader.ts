@@ -13,7 +13,6 @@ export type PatroniNode = MemberWithPresence<PatroniMemberRow> & {
 };
 export type ClusterRow = PatroniCluster['members'][number];
 
-/** Joins the members with their containers. */
 export function patroniNodesOf(snapshot: Snapshot): readonly PatroniNode[] {
   return withPresence(snapshot.patroni ?? [], snapshot).map((node) => {
     const presence = presenceOf(node.postgres, node.behind);
@@ -111,21 +110,21 @@ export function clusterRows(
   );
 }
 
-/** Whether a leader accepts writes (`value` is null if unknown). `text` is the reason, worded to follow its name. */
+/** Whether a leader accepts writes. `value` is null if unknown. */
 export type Writability = {
   readonly value: boolean | null;
-  readonly level: 'down' | 'degraded' | null;
-  readonly text: string | null;
-  /** The remedy, if one is known. */
-  readonly mend?: string;
+  /** Absent if there is nothing to report, or another rule reports it. */
+  readonly problem?: MemberProblem & { readonly level: 'down' | 'degraded' };
 };
 
-const writable: Writability = { value: true, level: null, text: null };
-const unwritable = (text: string | null): Writability => ({ value: false, level: 'down', text });
-const unknownWritability = (text: string | null): Writability => ({
+/** A verdict reason about one member. `text` is worded to follow the member's name, and `mend` is the fix. */
+export type MemberProblem = { readonly code: `patroni.${string}`; readonly text: string; readonly mend?: string };
+
+const writable: Writability = { value: true };
+const unwritable = (problem: MemberProblem): Writability => ({ value: false, problem: { ...problem, level: 'down' } });
+const uncertain = (problem: MemberProblem): Writability => ({
   value: null,
-  level: text === null ? null : 'degraded',
-  text,
+  problem: { ...problem, level: 'degraded' },
 });
 
 /** A commit can wait this long for a standby that is catching up. A longer wait means that writes are blocked. */
@@ -136,31 +135,24 @@ const standbyReplacementMs = 10_000;
 
 /** The leader accepts writes if it is running, not in recovery, not read-only, and not waiting for a missing standby. */
 export function assessWritability(leader: PatroniNode, nodes: readonly PatroniNode[]): Writability {
-  if (leader.presence === 'gone') return unwritable(null);
-  const claim = leader.database.claim;
+  if (leader.presence === 'gone') return { value: false };
+  const { claim, presence } = leader.database;
+  const but = 'holds the leader key, but its Postgres';
   if (claim !== null) {
-    if (claim.inRecovery)
-      return leader.claim?.role === 'standby_leader'
-        ? { ...writable, value: false }
-        : unwritable('holds the leader key, but its Postgres is still in recovery');
-    if (claim.readOnly) return unwritable('is read-only (default_transaction_read_only)');
+    if (claim.inRecovery && leader.claim?.role === 'standby_leader') return { value: false };
+    if (claim.inRecovery) return unwritable({ code: 'patroni.in-recovery', text: `${but} is still in recovery` });
+    if (claim.readOnly)
+      return unwritable({ code: 'patroni.read-only', text: 'is read-only (default_transaction_read_only)' });
     return assessSyncWaits(leader.name, claim, nodes);
   }
-  const state = leader.claim?.state;
-  if (leader.presence === 'current' && state !== undefined && state !== 'running') {
-    return unwritable(`holds the leader key, but its Postgres is ${state}`);
-  }
-  if (leader.database.presence === 'refusing') {
-    return unwritable(
-      leader.presence === 'current' ? 'holds the leader key, but its Postgres refuses connections' : null,
-    );
-  }
-  if (leader.database.presence === 'pending' || leader.database.presence === 'late') return unknownWritability(null);
-  return unknownWritability(
-    isKnownDown(leader) || leader.presence !== 'current'
-      ? null
-      : `holds the leader key, but its Postgres cannot be asked: ${leader.postgres.problem?.message ?? 'no answer'}`,
-  );
+  if (leader.presence !== 'current') return { value: presence === 'refusing' ? false : null };
+  const state = leader.claim?.state ?? 'running';
+  if (state !== 'running') return unwritable({ code: 'patroni.postgres-not-running', text: `${but} is ${state}` });
+  if (presence === 'refusing')
+    return unwritable({ code: 'patroni.postgres-refused', text: `${but} refuses connections` });
+  if (presence === 'pending' || presence === 'late') return { value: null };
+  const cause = leader.postgres.problem?.message ?? 'no answer';
+  return uncertain({ code: 'patroni.postgres-unavailable', text: `${but} cannot be queried: ${cause}` });
 }
 
 /**
@@ -183,24 +175,21 @@ function assessSyncWaits(name: string, claim: PostgresProbeResult, nodes: readon
     const standbys = list(
       confirming.map((stream) => findPatroniNode(nodes, stream.name, stream.address)?.name ?? stream.name),
     );
-    const text = `has ${plural(waitingCommits, 'commit')} waiting for ${sanitizeLine(standbys)}, which confirms nothing, the first for ${elapsed(heldMs)}`;
-    const mend = `Restart ${sanitizeLine(standbys)}: Patroni then names another sync standby`;
-    return heldMs < commitHangMs ? { ...writable, level: 'degraded', text, mend } : { ...unwritable(text), mend };
+    const text = `has ${plural(waitingCommits, 'commit')} waiting up to ${elapsed(heldMs)} for confirmation from ${sanitizeLine(standbys)}`;
+    const mend = `Restart ${sanitizeLine(standbys)}; Patroni then picks another sync standby`;
+    const problem = { code: 'patroni.sync-standby-stalled', text, mend } as const;
+    return heldMs < commitHangMs ? { ...uncertain(problem), value: true } : unwritable(problem);
   }
   if (wanted.mode === 'off' || confirming.length >= wanted.needed) return writable;
   if (waitingCommits === 0 && ['off', 'local'].includes(claim.synchronousCommit)) return writable;
-  if (waitingCommits === 0) return unknownWritability('has no sync standby to confirm: its next commit waits for one');
-  const commits = `has ${plural(waitingCommits, 'commit')} waiting for a sync standby that is not there`;
+  const code = 'patroni.sync-standby-missing';
+  if (waitingCommits === 0) return uncertain({ code, text: 'has no sync standby: the next commit will wait for one' });
+  const text = `has ${plural(waitingCommits, 'commit')} waiting for a missing sync standby`;
   const isRecentlyLost = nodes.some(
-    (node) =>
-      node.name !== name &&
-      node.presence !== 'current' &&
-      node.silentMs !== null &&
-      node.silentMs < standbyReplacementMs,
+    (node) => node.name !== name && node.presence !== 'current' && (node.silentMs ?? Infinity) < standbyReplacementMs,
   );
+  if (isRecentlyLost) return uncertain({ code, text: `${text}; Patroni replaces it in its next cycle` });
   const mend =
-    'Start a replica, or let the leader write alone: patronictl edit-config --set synchronous_mode_strict=false';
-  return isRecentlyLost
-    ? unknownWritability(`${commits}; Patroni replaces it in its next loop`)
-    : { ...unwritable(commits), mend };
+    'Start a replica, or allow commits without one: patronictl edit-config --set synchronous_mode_strict=false';
+  return unwritable({ code, text, mend });
 }

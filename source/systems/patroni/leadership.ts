@@ -13,7 +13,7 @@ import { patroniSettings } from './drills/settings.ts';
 import { isNoFailover } from './failover-candidates.ts';
 import { isSyncRole } from './rows.ts';
 
-/** Returns the streaming replicas that may be promoted, except those named in `without`. */
+/** Returns the streaming replicas that may be promoted, except those in `excluded`. */
 const eligibleReplicas = ({ report: { patroni } }: StackState, excluded: readonly string[]): readonly PatroniRow[] =>
   (patroni?.members ?? []).filter(
     (row) =>
@@ -36,19 +36,20 @@ export const patroniLeadership: Leadership = {
   nextHeir: (seen, excluded) => eligibleReplicas(seen, excluded).find(({ role }) => role === 'replica')?.name,
   confirms: (name, { patroni }) => isSyncRole(patroni?.members.find((row) => row.name === name)?.role),
   stops(leader, { away, heir }, seen) {
-    if (!heir) return `${leader} leads and nobody can take over: writes stop ${describeDowntimeEnd(away)}.`;
-    if (away.orderly) return `${leader} leads: writes stop for about 3 s; for about 1.5 s when it switches over first.`;
+    if (!heir)
+      return `${leader} is the leader, and no replica can take over: writes stop ${describeDowntimeEnd(away)}.`;
+    if (away.orderly) return `${leader} is the leader: writes stop for about 3 s, or 1.5 s if you switch over first.`;
     const { ttlMs, loopWaitMs } = patroniSettings(seen);
-    return `${leader} leads: writes stop until its lease ends, up to ${duration(ttlMs + loopWaitMs)}; for about 1.5 s when it switches over first.`;
+    return `${leader} is the leader: writes stop for up to ${duration(ttlMs + loopWaitMs)} until its lease expires, or about 1.5 s if you switch over first.`;
   },
-  handsOver: 'leads and switches over first: writes stop for about 1.5 s, none is lost.',
+  handsOver: 'is the leader and switches over first: writes stop for about 1.5 s, with no data loss.',
   literal: (move) => [formatPatroniRequest('POST', '/switchover', move)],
   async move({ means, say, signal }, { leader, candidate }) {
     const { switchOverWithRetry } = await import('./actions/switchover.ts');
     await switchOverWithRetry({ access: await means.access(), leader, candidate }, say);
     await means.until(({ report: { patroni } }) => patroni?.leader !== leader && patroni?.writable === true, {
       deadlineMs: takeoverTimeoutMs,
-      what: `${candidate} leads instead of ${leader}`,
+      what: `${candidate} has replaced ${leader} as the leader`,
       signal,
     });
   },
@@ -57,12 +58,11 @@ export const patroniLeadership: Leadership = {
 /** Describes the impact on clients while these replicas are down. */
 export function describeReplicaImpact(names: readonly string[], away: MemberOutage, seen: StackState): string {
   const { report } = seen;
-  if (!names.some((name) => patroniLeadership.confirms?.(name, report))) {
-    return describeToleratedLoss(names, 'a replica, writes go on', away);
-  }
+  if (!names.some((name) => patroniLeadership.confirms?.(name, report)))
+    return describeToleratedLoss(names, 'the leader keeps accepting writes', away);
   const { ttlMs, loopWaitMs } = patroniSettings(seen);
   const waitMs = away.orderly ? loopWaitMs : ttlMs + loopWaitMs;
-  return `${list(names)}: commits wait until Patroni names another sync standby, up to ${duration(waitMs)}; no write is lost.`;
+  return `${list(names)}: commits wait up to ${duration(waitMs)} until Patroni picks another sync standby; no data is lost.`;
 }
 
 /**

@@ -81,12 +81,8 @@ export function markersOn(client: PostgresClient) {
       if (warning !== null) return { outcome: 'indeterminate', why: warning };
       if (row?.written === true) return { outcome: 'acked', previous: row.previous ?? null };
       if (row?.writable === false) return { outcome: 'failed', why: 'the server is read-only', readOnly: true };
-      return {
-        outcome: 'failed',
-        why: 'no large object was available for the test write',
-        readOnly: false,
-        previous: null,
-      };
+      const why = 'no large object was available for the test write';
+      return { outcome: 'failed', why, readOnly: false, previous: null };
     } catch (error) {
       return classify(error);
     }
@@ -105,7 +101,7 @@ export function markersOn(client: PostgresClient) {
     /** Deletes at most `maxMarkersPerDelete` markers; those that are already gone are skipped. */
     async delete(markers: readonly Marker[]): Promise<void> {
       if (markers.length === 0) return;
-      if (!(await isWritable(client))) throw new StackError('rejected', 'the server is read-only');
+      if (!(await isWritable(client))) throw new StackError('rejected.read-only', 'the server is read-only');
       await client.query(
         'select pg_catalog.lo_unlink(oid) from pg_catalog.pg_largeobject_metadata where oid = any($1::oid[])',
         [`{${markers.map(({ oid }) => oid).join(',')}}`],

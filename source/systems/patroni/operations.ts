@@ -24,13 +24,12 @@ export const operations: Operations = {
   },
   spares: describeReplicaImpact,
   breaks: (remaining, { passing }) =>
-    passing || remaining > 0 ? null : 'No database would be left: nothing can be read or written until one is started',
-  bereft: (state) =>
-    `Patroni's leader gives up within its lease of ${formatLeaseTtl(state)}, and nothing can be written`,
+    passing || remaining > 0 ? null : 'No database server would be left: reads and writes fail until one is started',
+  bereft: (state) => `the Patroni leader steps down within its lease of ${formatLeaseTtl(state)}, and writes fail`,
   asleep: {
     before: (state) =>
-      `Patroni's lease of ${formatLeaseTtl(state)} usually outlives this, since etcd sleeps too; otherwise another leader is elected at the resume.`,
-    after: 'where leases have ended meanwhile Patroni elects a leader anew',
+      `Patroni's lease of ${formatLeaseTtl(state)} usually survives, because etcd is paused too; otherwise a new leader is elected on resume.`,
+    after: 'Patroni elects a new leader if the lease has expired',
   },
   leadership: patroniLeadership,
   leaving: patroniScaleDown,

@@ -19,7 +19,7 @@ import { isSyncRole } from './rows.ts';
 
 export const patroniPane: SystemPane = {
   title: 'Patroni',
-  key: { label: 'patroni', help: 'The Patroni members, with their PostgreSQL' },
+  key: { label: 'patroni', help: 'Patroni members and their PostgreSQL servers' },
   usualLines: 4,
   weight: 1.26,
   present: (report) => report.patroni !== null,
@@ -35,7 +35,7 @@ export const patroniPane: SystemPane = {
       level: patroni.verdict,
       facts: factsOf(patroni),
       sections: [memberTable('patroni', { columns: columnsFor(view.history, patroni.members), rows }, view, options)],
-      empty: patroni.members.length === 0 ? 'no member is known' : 'no member matches',
+      empty: patroni.members.length === 0 ? 'no members found' : 'no member matches',
     };
   },
 };
@@ -77,6 +77,12 @@ function notesOf(row: PatroniRow): string {
     .join(', ');
 }
 
+const numberColumn = (
+  layout: Pick<Column<PatroniRow>, 'id' | 'title' | 'width' | 'keep'>,
+  read: (row: PatroniRow) => number | null,
+  format: (value: number | null) => string,
+): Column<PatroniRow> => ({ ...layout, kind: 'figure', cell: (row) => format(read(row)), sort: read });
+
 const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): readonly Column<PatroniRow>[] => [
   memberColumn((row) => isLeader(row) && row.reading === 'ok'),
   {
@@ -109,33 +115,9 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     grows: { by: 'room', max: 40 },
     cell: (row) => span(sanitizeText(notesOf(row)), 'strong'),
   },
-  {
-    id: 'timeline',
-    title: 'TL',
-    kind: 'figure',
-    width: 3,
-    keep: 60,
-    cell: (row) => count(row.timeline),
-    sort: (row) => row.timeline,
-  },
-  {
-    id: 'size',
-    title: 'SIZE',
-    kind: 'figure',
-    width: 5,
-    keep: 20,
-    cell: (row) => bytes(row.postgres.sizeBytes),
-    sort: (row) => row.postgres.sizeBytes,
-  },
-  {
-    id: 'connections',
-    title: 'CONN',
-    kind: 'figure',
-    width: 4,
-    keep: 50,
-    cell: (row) => count(row.postgres.connections),
-    sort: (row) => row.postgres.connections,
-  },
+  numberColumn({ id: 'timeline', title: 'TL', width: 3, keep: 60 }, (row) => row.timeline, count),
+  numberColumn({ id: 'size', title: 'SIZE', width: 5, keep: 20 }, (row) => row.postgres.sizeBytes, bytes),
+  numberColumn({ id: 'connections', title: 'CONN', width: 4, keep: 50 }, (row) => row.postgres.connections, count),
   {
     id: 'lag',
     title: 'LAG',
@@ -146,15 +128,7 @@ const columnsFor = (history: MetricHistory, members: readonly PatroniRow[]): rea
     sort: (row) => row.lagBytes,
   },
   sparkColumn('TPS 5m', history, 'tps', 10),
-  {
-    id: 'tps',
-    title: 'TPS',
-    kind: 'figure',
-    width: 5,
-    keep: 68,
-    cell: (row) => rate(row.postgres.tps),
-    sort: (row) => row.postgres.tps,
-  },
+  numberColumn({ id: 'tps', title: 'TPS', width: 5, keep: 68 }, (row) => row.postgres.tps, rate),
   latencyColumn(),
 ];
 
@@ -165,11 +139,7 @@ export const patroniPeerReports: PeerReports = ({ patroni }, self) =>
     const patroniName = patroni?.find((entry) => entry.name === self)?.reading.value?.name || self;
     const listed = cluster?.members.find((entry) => entry.name === patroniName);
     const stream = streams.find((entry) => entry.name === patroniName);
-    const view = listed === undefined ? 'not in its view of the cluster' : `${roleName(listed.role)}, ${listed.state}`;
-    return [
-      [
-        row.name,
-        `${view}${stream === undefined ? '' : `; streams from ${name}: ${stream.state}, ${stream.syncState}`}`,
-      ],
-    ];
+    const view = listed === undefined ? 'not listed in its cluster view' : `${roleName(listed.role)}, ${listed.state}`;
+    const streamNote = stream === undefined ? '' : `; replication from ${name}: ${stream.state}, ${stream.syncState}`;
+    return [[row.name, `${view}${streamNote}`]];
   });

@@ -19,15 +19,9 @@ export function patroniPastEvents({ patroni }: Snapshot): EventInput[] {
     const next = newest.lines[index + 1]?.timeline ?? timeline + 1;
     const leader = newLeader === null ? null : sanitizeLine(newLeader);
     const reasonNote = reason === defaultReason || reason === '' ? '' : ` (${sanitizeLine(reason)})`;
-    return [
-      {
-        at,
-        source: 'patroni',
-        subject: leader,
-        level: 'info',
-        text: `${leader === null ? 'TL' : `${leader} leads · TL`} ${timeline}→${next}${reasonNote}`,
-        fact: leader === null ? null : { topic: 'patroni.leader', value: leader },
-      },
-    ];
+    const code = leader === null ? 'patroni.timeline-changed' : 'patroni.leader-changed';
+    const text = `${leader === null ? '' : `${leader} became leader · `}timeline ${timeline}→${next}${reasonNote}`;
+    const fact = leader === null ? null : { topic: 'patroni.leader', value: leader };
+    return [{ at, source: 'patroni', subject: leader, level: 'info', code, text, fact }];
   });
 }

@@ -58,7 +58,7 @@ export const patroni: System<Patroni> = {
   doctor: async () => (await import('./doctor/doctor.ts')).examination,
   requests: {
     crash: {
-      does: (name) => `Kills the postgres process inside ${name}; the container goes on.`,
+      does: (name) => `Kills the postgres process inside ${name}; the container keeps running.`,
       dated: 'engine',
       undo: async ({ containerId, name }) => [{ op: 'start', container: containerId, name }], // the container may exit with Postgres
       run: async (target, { engine }) => ({

@@ -16,6 +16,7 @@ import {
   type ClusterRow,
   clusterRows,
   leaderLockOf,
+  type MemberProblem,
   type PatroniNode,
   patroniNodesOf,
   reportingNodesOf,
@@ -29,7 +30,10 @@ const lagWarningBytes = 16 * 2 ** 20;
 /** Patroni's default `maximum_lag_on_failover`. */
 const defaultMaximumLag = 2 ** 20;
 
-const patroniReason = (level: Level, member: string | null, text: string) => reason('patroni', level, member, text);
+function problemReason(name: string, role: string | null, level: Level, { code, text, mend }: MemberProblem): Reason {
+  const subject = nameWithRole(name, formatRole(role));
+  return { ...reason(code, level, name, `${subject} ${text}`), ...(mend === undefined ? {} : { mend }) };
+}
 
 /** Builds Patroni's report and verdict reasons; null without Patroni. `etcd` is the DCS's quorum state, if monitored. */
 export function assessPatroni(
@@ -80,7 +84,9 @@ export function assessPatroni(
     ...splitBrainReasons(nodes, snapshot.intervalMs),
     ...(dcsLost && isLeaderUp ? [dcsReason(leader, etcd)] : []),
     ...(isLeaderUp && syncMode !== 'off' && syncMode !== null ? missingSyncStandbyReasons(nodes, leader, members) : []),
-    ...(paused ? [patroniReason('degraded', null, 'the cluster is paused: no automatic failover')] : []),
+    ...(paused
+      ? [reason('patroni.maintenance', 'degraded', null, 'maintenance mode is on: no automatic failover')]
+      : []),
     ...memberReasons(nodes, {
       system: 'patroni',
       role: (node) => formatRole(members.find((entry) => entry.name === node.name)?.role ?? null),
@@ -88,17 +94,13 @@ export function assessPatroni(
       canLose: isLeaderUp && !unknown ? canLose : null,
       special: (node) => assessLeaderOutage(node, leader, nodes, noCandidate),
     }),
-    ...nodes.flatMap((node, index) => conditionReasons(node, members[index], leader, report.timeline)),
     ...nodes.flatMap((node, index) => {
-      const subject = nameWithRole(node.name, formatRole(members[index]?.role ?? null));
-      const held =
-        node.database.claim === null
-          ? []
-          : findPostgresClientProblems(node.database.claim, settings?.slots ?? [], snapshot.clients);
-      return held.map(({ text, ...mend }) => ({
-        ...patroniReason('degraded', node.name, `${subject} ${text}`),
-        ...mend,
-      }));
+      const problem = findReplicaProblem(node, members[index], leader, report.timeline);
+      return problem === null ? [] : problemReason(node.name, members[index]?.role ?? null, 'degraded', problem);
+    }),
+    ...nodes.flatMap(({ name, database: { claim } }, index) => {
+      const problems = claim === null ? [] : findPostgresClientProblems(claim, settings?.slots ?? [], snapshot.clients);
+      return problems.map((problem) => problemReason(name, members[index]?.role ?? null, 'degraded', problem));
     }),
   ];
   return { report: { ...report, verdict: worstLevelOf(reasons) }, reasons };
@@ -112,7 +114,10 @@ function verifyWithHeartbeat(
   at: number,
 ): Writability {
   const unacked = describeUnacknowledgedWrites(beat, at);
-  if (unacked !== null) return reported.value === false ? reported : { ...unacked, value: false };
+  if (unacked !== null) {
+    const problem = { ...unacked, code: 'patroni.writes-unacknowledged' } as const;
+    return reported.value === false ? reported : { value: false, problem };
+  }
   return beat?.member === leader.name && reported.value === null ? { ...reported, value: true } : reported;
 }
 
@@ -131,7 +136,7 @@ function missingSyncStandbyReasons(
   const confirms = streams?.some(({ syncState }) => syncState === 'sync' || syncState === 'quorum') ?? true;
   if (replicas.length === 0 || (named && confirms)) return [];
   return [
-    patroniReason('degraded', null, 'there is no sync standby yet: what is written now stands on the leader alone'),
+    reason('patroni.no-sync-standby', 'degraded', null, 'no sync standby yet: new writes are only on the leader'),
   ];
 }
 
@@ -168,34 +173,23 @@ function leaderReasons(
   const reporters = reportingNodesOf(nodes);
   if (unknown) {
     if (nodes.every(isStartingOrPending)) return [];
-    if (reporters.length > 0)
-      return [
-        patroniReason('unknown', null, 'no Patroni member that answers sees the cluster, so who leads is unknown'),
-      ];
-    return nodes.length > 1
-      ? [patroniReason('unknown', null, 'no Patroni member answers, so whether the database can be written is unknown')]
-      : [];
+    const noView = 'the leader is unknown: no responding Patroni member can read the cluster state';
+    if (reporters.length > 0) return [reason('patroni.leader-unknown', 'unknown', null, noView)];
+    const noAnswer = 'no Patroni member answers, so it is unknown whether the database accepts writes';
+    return nodes.length > 1 ? [reason('patroni.no-answer', 'unknown', null, noAnswer)] : [];
   }
   if (holder === null) {
-    if (nodes.every(isKnownDown)) return [patroniReason('down', null, 'no database: none of its members runs')];
-    if (noCandidate !== null) return [patroniReason('down', null, `no leader: ${noCandidate}`)];
-    const hasClusterView = reporters.some(
-      (node) => node.claim?.clusterUnlocked === true || node.claim?.cluster != null,
-    );
-    const cause = hasClusterView ? 'nobody holds the leader key' : 'none of its members is primary';
-    return [patroniReason('down', null, `no leader: ${cause}, so nothing can be written`)];
+    if (nodes.every(isKnownDown)) return [reason('patroni.all-down', 'down', null, 'no Patroni member is running')];
+    if (noCandidate !== null) return [reason('patroni.no-candidate', 'down', null, `no leader: ${noCandidate}`)];
+    const hasClusterView = reporters.some(({ claim }) => claim?.clusterUnlocked === true || claim?.cluster != null);
+    const cause = hasClusterView ? 'no member holds the leader key' : 'no member is primary';
+    return [reason('patroni.no-leader', 'down', null, `no leader: ${cause}, so writes fail`)];
   }
-  if (holder.node === null)
-    return [
-      patroniReason(
-        'degraded',
-        null,
-        `the leader key is held by ${sanitizeLine(holder.name)}, which is no container here`,
-      ),
-    ];
-  if (state?.level == null || state.text === null) return [];
-  const reason = patroniReason(state.level, holder.name, `${nameWithRole(holder.name, 'leader')} ${state.text}`);
-  return [state.mend === undefined ? reason : { ...reason, mend: state.mend }];
+  if (holder.node === null) {
+    const text = `the leader key is held by ${sanitizeLine(holder.name)}, which is not a monitored member`;
+    return [reason('patroni.leader-not-monitored', 'degraded', null, text)];
+  }
+  return state?.problem === undefined ? [] : [problemReason(holder.name, 'leader', state.problem.level, state.problem)];
 }
 
 /** Detects split brain: several members report being primary at once. It is certain if their Postgres all accept writes. */
@@ -214,32 +208,22 @@ function splitBrainReasons(nodes: readonly PatroniNode[], intervalMs: number): r
   );
   const both = (some: readonly PatroniNode[]) =>
     `${list(some.map((node) => node.name))} ${some.length > 2 ? 'all' : 'both'}`;
-  const first = (some: readonly PatroniNode[]) => some.at(-1)?.name ?? null;
-  if (accepting.length > 1)
-    return [
-      patroniReason('down', first(accepting), `${both(accepting)} accept writes: what one side takes will be lost`),
-    ];
-  if (primaries.length > 1)
-    return [patroniReason('degraded', first(primaries), `${both(primaries)} claim to be primary`)];
-  return [];
+  const last = (some: readonly PatroniNode[]) => some.at(-1)?.name ?? null;
+  if (accepting.length > 1) {
+    const text = `split brain: ${both(accepting)} accept writes; writes to one side will be lost`;
+    return [reason('patroni.split-brain', 'down', last(accepting), text)];
+  }
+  if (primaries.length < 2) return [];
+  return [reason('patroni.multiple-primaries', 'degraded', last(primaries), `${both(primaries)} claim to be primary`)];
 }
 
-function dcsReason(leader: PatroniNode, etcd: QuorumState): Reason {
-  const subject = nameWithRole(leader.name, 'leader');
-  if (etcd === 'refuses')
-    return patroniReason(
-      'degraded',
-      leader.name,
-      `${subject} cannot be replaced, because etcd refuses writes: no failover`,
-    );
-  const consequence = leader.claim?.failsafe
-    ? 'failsafe mode keeps it primary'
-    : 'it gives up leadership when its lease ends';
-  return patroniReason(
-    'degraded',
-    leader.name,
-    `${subject} cannot renew its lock, because etcd has no quorum: ${consequence}`,
-  );
+function dcsReason({ name, claim }: PatroniNode, etcd: QuorumState): Reason {
+  const consequence = claim?.failsafe ? 'failsafe mode keeps it primary' : 'it steps down when its lease expires';
+  const problem: MemberProblem =
+    etcd === 'refuses'
+      ? { code: 'patroni.etcd-read-only', text: 'cannot fail over, because etcd refuses writes' }
+      : { code: 'patroni.etcd-no-quorum', text: `cannot renew its lease, because etcd has no quorum: ${consequence}` };
+  return problemReason(name, 'leader', 'degraded', problem);
 }
 
 /** Rates a leader that is down or unresponsive. The database is down until another member holds the key. */
@@ -251,7 +235,7 @@ function assessLeaderOutage(
 ) {
   if (node !== leader) return null;
   if (node.presence === 'gone') {
-    const consequence = noCandidate ?? 'no new leader yet, its lock has to lapse first';
+    const consequence = noCandidate ?? 'no new leader can be elected until its lease expires';
     return { level: 'down' as const, ending: nodes.length > 1 ? `; ${consequence}` : '' };
   }
   if (node.presence === 'current' || node.presence === 'pending') return null;
@@ -259,41 +243,38 @@ function assessLeaderOutage(
   if (claim !== null && !claim.inRecovery)
     return { level: 'degraded' as const, ending: ', but its Postgres accepts writes' };
   if (node.database.presence === 'refusing' && node.presence === 'refusing')
-    return { level: 'down' as const, ending: ', and so does its Postgres' };
-  return { level: 'degraded' as const, ending: '; whether it accepts writes is unknown' };
+    return { level: 'down' as const, ending: '; its Postgres refuses connections too' };
+  return { level: 'degraded' as const, ending: '; it is unknown whether it accepts writes' };
 }
 
-/** Returns the problems of a responsive non-leader: broken streaming, an old timeline, lag, or an unreachable Postgres. */
-function conditionReasons(
+/** Returns the problem of a responsive replica: broken streaming, an old timeline, lag, or an unreachable Postgres. */
+function findReplicaProblem(
   node: PatroniNode,
-  entry: PatroniRow | undefined,
+  row: PatroniRow | undefined,
   leader: PatroniNode | null,
   timeline: number | null,
-): readonly Reason[] {
+): MemberProblem | null {
   const claim = node.presence === 'current' ? node.claim : null;
-  if (claim === null || entry === undefined || node === leader) return [];
-  const subject = nameWithRole(node.name, formatRole(entry.role));
-  const degraded = (text: string) => [patroniReason('degraded', node.name, `${subject} ${text}`)];
+  if (claim === null || row === undefined || node === leader) return null;
   // Without a leader there is no source to stream from, and that is already reported.
   const follows = leader !== null && !isKnownDown(leader) && !reportsPrimary(claim);
   if (follows && isStreamDropped(node, leader)) {
     const silence = elapsed(node.database.claim?.unheardMs ?? 0);
-    return degraded(`is not streaming: ${leader.name} does not list it, and it has heard nothing for ${silence}`);
+    const text = `is not streaming: ${leader.name} does not list it as a standby and has sent it nothing for ${silence}`;
+    return { code: 'patroni.stream-dropped', text };
   }
   // A member tagged nostream deliberately replicates from the WAL archive.
   if (follows && claim.tags.nostream !== true && !isStreaming(node, leader))
-    return degraded(`is not streaming: its state is ${entry.state ?? claim.state}`);
+    return { code: 'patroni.not-streaming', text: `is not streaming: its state is ${row.state ?? claim.state}` };
   if (follows && timeline !== null && claim.timeline !== null && claim.timeline < timeline) {
-    return degraded(
-      `is on timeline ${claim.timeline}, the leader on ${timeline}: it has not followed the last failover`,
-    );
+    const text = `is on timeline ${claim.timeline}, but the leader is on ${timeline}: it has not followed the last failover`;
+    return { code: 'patroni.old-timeline', text };
   }
-  if (follows && (entry.lagBytes ?? 0) > lagWarningBytes)
-    return degraded(`is ${bytes(entry.lagBytes)} behind in replay`);
-  if (node.database.presence === 'refusing') return degraded('answers, but its Postgres refuses connections');
-  if (node.database.presence === 'silent')
-    return degraded(
-      `answers, but its Postgres does not: ${sanitizeLine(node.postgres.problem?.message ?? 'no answer')}`,
-    );
-  return [];
+  if (follows && (row.lagBytes ?? 0) > lagWarningBytes)
+    return { code: 'patroni.replica-lag', text: `has a replay lag of ${bytes(row.lagBytes)}` };
+  if (node.database.presence === 'refusing')
+    return { code: 'patroni.postgres-refused', text: 'answers, but its Postgres refuses connections' };
+  if (node.database.presence !== 'silent') return null;
+  const cause = sanitizeLine(node.postgres.problem?.message ?? 'no answer');
+  return { code: 'patroni.postgres-unavailable', text: `answers, but its Postgres does not: ${cause}` };
 }

@@ -32,18 +32,14 @@ export const patroniScaleDown: ScaleDownRules = {
     const [only, ...more] = members.filter(({ name }) => stays(name));
     const alone = only !== undefined && more.length === 0 && members.length > 1;
     if (settings.synchronous_mode_strict !== true || syncMode === 'off' || !alone) return null;
-    return `${only.name} alone would take no writes, since Patroni has synchronous_mode_strict: take that setting out first`;
+    return `${only.name} alone would not accept writes, because synchronous_mode_strict is on: turn it off first`;
   },
   move,
   /** Commits wait for a stopped sync standby until Patroni's next cycle. */
   effects(seen, sizes) {
     const { syncMode = 'off' } = seen?.report.patroni ?? {};
-    return [
-      ...(sizes.leave && syncMode !== 'off'
-        ? ['commits may wait for a moment, 3 s at most, when the sync standby stops']
-        : []),
-      ...redundancyWarnings('Postgres', sizes),
-    ];
+    const waits = sizes.leave && syncMode !== 'off' ? ['commits may wait up to 3 s when the sync standby stops'] : [];
+    return [...waits, ...redundancyWarnings('Postgres', sizes)];
   },
 };
 
@@ -62,25 +58,19 @@ function move({ seen: { report }, stays }: ScaleDownContext): PlannedSwitchover 
   const staying = members.filter(({ name }) => stays(name));
   if (patroni === null || staying.length === members.length || staying.length === 0) return null;
   const { leader } = patroni;
-  if (leader === null)
-    return 'nobody leads Patroni, so what the staying members lack cannot be known: wait for a leader';
+  if (leader === null) return 'Patroni has no leader, so the remaining members may lack data: wait for a leader';
   if (stays(leader)) return null;
-  if (patroni.paused) return `${leader} leads Patroni and leaves, but Patroni is in maintenance mode: resume it first`;
+  if (patroni.paused) return `cannot remove the Patroni leader ${leader} in maintenance mode: turn that off first`;
   const to = bestCandidateOf(staying);
-  if (to === undefined) return `${leader} leads Patroni and leaves, and none of those that stay may take over`;
+  if (to === undefined) return `cannot remove the Patroni leader ${leader}: no remaining member can take over`;
   const standbys = patroni.syncMode === 'off' ? null : members.length - 1;
-  const plan: HandoverPlan = {
-    from: leader,
-    to: to.name,
-    standbys,
-    confirms: standbys === null || isSyncRole(to.role),
-  };
+  const plan = { from: leader, to: to.name, standbys, confirms: standbys === null || isSyncRole(to.role) };
   return {
     system: 'patroni',
     from: leader,
     to: to.name,
     ready: to.reading === 'ok' && to.state === 'streaming',
-    effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, connections to ${leader} end`,
+    effect: `${to.name} takes over from ${leader}: writes to Postgres fail for about 2 s, and connections to ${leader} are closed`,
     steps: (settings) => stepsOf(plan, settings[syncNodeCount] ?? null),
     begin: (access) => begin(plan, access),
     // Wait until the old leader streams again. Stopping it earlier could leave a half-rewound data directory.
@@ -99,16 +89,13 @@ const bestCandidateOf = (staying: PatroniReport['members']): PatroniReport['memb
         byName(a, b),
     )[0];
 
-function stepsOf(
-  { from, to, standbys, confirms }: HandoverPlan,
-  before: unknown,
-): ReturnType<PlannedSwitchover['steps']> {
+function stepsOf({ from, to, standbys, confirms }: HandoverPlan, before: unknown) {
   const count = (value: unknown) => formatPatroniRequest('PATCH', '/config', { [syncNodeCount]: value });
   const first = {
     kind: 'patroni-sync',
     names: [to],
-    text: `commits wait for ${to} too, until it leads`,
-    literal: `${count(standbys)}; once it leads, as it was before: ${count(before)}`,
+    text: `make ${to} a sync standby for the switchover`,
+    literal: `${count(standbys)}; after the switchover: ${count(before)}`,
   };
   return [
     ...(confirms ? [] : [first]),
@@ -134,11 +121,7 @@ async function begin(plan: HandoverPlan, access: readonly Access[]): Promise<Pre
   };
 }
 
-async function takeOver(
-  plan: HandoverPlan,
-  access: readonly Access[],
-  dependencies: SwitchoverDependencies,
-): Promise<void> {
+async function takeOver(plan: HandoverPlan, access: readonly Access[], dependencies: SwitchoverDependencies) {
   const { from, to, standbys, confirms } = plan;
   const { means, say, signal, onStep, turn } = dependencies;
   await turn();
@@ -154,16 +137,16 @@ async function takeOver(
       const isSyncOnly = standbys !== null && error instanceof StackError && /sync_standby/.test(error.message);
       if (!isSyncOnly || performance.now() > deadline) throw error;
       // Patroni has since picked another sync standby, as it does right after an earlier change was undone.
-      say(`commits do not wait for ${to} any more`);
+      say(`${to} is no longer a sync standby`);
       await sleep(retryDelayMs, undefined, { signal });
     }
   }
   await means.until(({ report: { patroni: now } }) => now?.leader === to && now.writable === true, {
     deadlineMs: takeoverTimeoutMs,
-    what: `${to} leads and takes writes`,
+    what: `${to} is the leader and accepts writes`,
     signal,
   });
-  say(`${to} leads instead of ${from}`);
+  say(`${to} has replaced ${from} as the leader`);
 }
 
 async function makeSyncStandby(
@@ -174,5 +157,5 @@ async function makeSyncStandby(
   onStep('patroni-sync');
   await setSyncNodeCount(access, from, standbys);
   await waitForSyncStandby(access, { leader: from, candidate: to }, signal);
-  say(`commits wait for ${to} too, for now`);
+  say(`${to} is temporarily a sync standby`);
 }

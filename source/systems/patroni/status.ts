@@ -7,13 +7,8 @@ export const status: StatusTableSpec<PatroniReport> = {
   facts(report) {
     const writable = report.writable === null ? 'writable unknown' : report.writable ? 'writable' : 'not writable';
     const sync = report.syncMode === null ? 'unknown' : report.syncMode;
-    return [
-      `leader ${report.leader ?? 'none'}`,
-      writable,
-      `TL ${report.timeline ?? '?'}`,
-      `sync ${sync}`,
-      ...(report.paused ? ['paused'] : []),
-    ];
+    const paused = report.paused ? ['paused'] : [];
+    return [`leader ${report.leader ?? 'none'}`, writable, `TL ${report.timeline ?? '?'}`, `sync ${sync}`, ...paused];
   },
   columns: ['MEMBER', 'ROLE', 'STATE', rightCell('TL'), rightCell('LAG'), rightCell('TPS'), rightCell('CONN'), 'NOTE'],
   cells(row, report) {

@@ -12,6 +12,7 @@ import {
 } from '../kit/actions/needed.ts';
 import { fieldsOf, listOf, numberOf, textOrNull } from '../kit/fields.ts';
 import { pollUntil } from '../kit/until.ts';
+import { parseKeyValue } from './ask/patroni-keys.ts';
 
 export const patroniRequirements: RestartRequirements = {
   async byMembers(context) {
@@ -46,24 +47,24 @@ export function requiredPatroniMembers(past: PatroniStoredState, roster: readonl
   if (known.length === 0) {
     // Either an asynchronous cluster never changed its leader, or the names do not appear in the compose file.
     if (absent.length === 0) return noRequiredMembers;
-    return { services: servicesOf(absent), why: 'who led Patroni last is not known' };
+    return { services: servicesOf(absent), why: 'the last Patroni leader is unknown' };
   }
   if (withData.length === 0) {
     const staying = members.find(({ stays }) => stays)?.service ?? 'NAME';
     return {
       services: [],
-      why: `Patroni lets only ${list(named)} lead, whose data is gone; \`patronictl failover --candidate ${staying} --force\` lets that lead, without what it never got`,
+      why: `Patroni can promote only ${list(named)}, whose data is gone; \`patronictl failover --candidate ${staying} --force\` promotes ${staying}, but the writes that it never received are lost`,
     };
   }
   if (past.quorum) {
     const needed = withData.filter(({ stays }) => !stays);
     return needed.length === 0
       ? noRequiredMembers
-      : { services: servicesOf(needed), why: `Patroni counts on ${list(named)}` };
+      : { services: servicesOf(needed), why: `Patroni requires ${list(named)} for its commit quorum` };
   }
   if (withData.some(({ stays }) => stays)) return noRequiredMembers;
   // One member is enough. A second would become its sync standby and displace the members that stay.
-  return { services: servicesOf(withData.slice(0, 1)), why: `Patroni lets only ${list(named)} lead` };
+  return { services: servicesOf(withData.slice(0, 1)), why: `Patroni can promote only ${list(named)}` };
 }
 
 const callTimeoutMs = 1_000;
@@ -119,21 +120,13 @@ async function readStoredStateFrom(gateway: EtcdGateway, scope: string | null): 
 export function parsePatroniStoredState(
   keys: Readonly<Record<'sync' | 'leader' | 'history', string>>,
 ): PatroniStoredState {
-  const sync = fieldsOf(tryParseJson(keys.sync));
+  const sync = fieldsOf(parseKeyValue(keys.sync));
   const leader = textOrNull(sync.leader);
   const standbys = textOrNull(sync.sync_standby) ?? '';
-  const last = listOf(listOf(tryParseJson(keys.history)).at(-1));
+  const last = listOf(listOf(parseKeyValue(keys.history)).at(-1));
   return {
     sync: leader === null ? [] : [leader, ...standbys.split(',').filter(Boolean)],
     quorum: numberOf(sync.quorum) > 0,
     leader: keys.leader || textOrNull(last[4]),
   };
-}
-
-function tryParseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null; // the key is missing or was not written by Patroni
-  }
 }

@@ -8,8 +8,8 @@ import { execOnLeader, lastErrorLine, type PostgresLeader } from './postgres-lea
 
 /** If no data arrives for this long, pg_dumpall is assumed to be hung or paused. */
 const idleTimeoutMs = 60_000;
-/** Timeout for checking which member is the leader after the dump has ended. */
 const leaderCheckTimeoutMs = 5_000;
+const noFile = 'no backup was saved';
 
 export const dumpArgv = ['pg_dumpall', '--no-password', '--lock-wait-timeout=10s'] as const;
 
@@ -63,11 +63,9 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: DumpL
       if (path.endsWith('.gz')) await pipeline(process.stdio, counted, createGzip(), file, end);
       else await pipeline(process.stdio, counted, file, end);
     } catch (error) {
-      if (signal.aborted) throw new StackError('precondition', 'interrupted: nothing was kept', { cause: error });
+      if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted; ${noFile}`, { cause: error });
       if ((error as { syscall?: unknown }).syscall !== undefined) throw error; // a file system error
-      const reason = idleTimeout.signal.aborted
-        ? `sent nothing for ${idleTimeoutMs / 1_000} s`
-        : 'was lost in the middle';
+      const reason = idleTimeout.signal.aborted ? `sent no data for ${idleTimeoutMs / 1_000} s` : 'was disconnected';
       throw await incompleteDumpError(means, leader, reason, error);
     } finally {
       clearTimeout(timer);
@@ -75,8 +73,8 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: DumpL
     }
     const facts = dump.facts();
     if (process.exitCode() !== 0)
-      throw await incompleteDumpError(means, leader, `said: ${lastErrorLine(process.said())}`);
-    if (!facts.complete) throw await incompleteDumpError(means, leader, 'ended before the end of the dump');
+      throw await incompleteDumpError(means, leader, `failed: ${lastErrorLine(process.said())}`);
+    if (!facts.complete) throw await incompleteDumpError(means, leader, 'exited before the dump was complete');
     const currentLeader = await fetchCurrentLeader(means);
     if (currentLeader !== leader.member) throw leaderChangedError(leader, currentLeader);
     return facts;
@@ -86,7 +84,7 @@ export async function dumpLeader({ means, leader, path, signal, onBytes }: DumpL
 /** Returns the leader according to the next snapshot, or null if there is no leader. */
 async function fetchCurrentLeader(means: ActionDependencies): Promise<string | null> {
   const since = Date.now();
-  const waitOptions = { deadlineMs: leaderCheckTimeoutMs, what: 'another look at who leads' };
+  const waitOptions = { deadlineMs: leaderCheckTimeoutMs, what: 'the leader has been polled again' };
   const state = await means.until(({ snapshot }) => snapshot.at >= since, waitOptions).catch(() => means.seen());
   return state?.report.patroni?.leader ?? null;
 }
@@ -99,11 +97,10 @@ async function incompleteDumpError(
 ): Promise<StackError> {
   const currentLeader = await fetchCurrentLeader(means);
   if (currentLeader !== leader.member) return leaderChangedError(leader, currentLeader);
-  return new StackError('closed', `pg_dumpall on ${leader.member} ${reason}; nothing was kept`, { cause });
+  return new StackError('closed.dump-failed', `pg_dumpall on ${leader.member} ${reason}; ${noFile}`, { cause });
 }
 
-const leaderChangedError = ({ member }: PostgresLeader, to: string | null): StackError =>
-  new StackError(
-    'precondition',
-    `${member} does not lead any more${to === null ? '' : `, ${to} does`}: nothing was kept; run it again`,
-  );
+function leaderChangedError({ member }: PostgresLeader, to: string | null): StackError {
+  const change = to === null ? `${member} is no longer the leader` : `the leader changed from ${member} to ${to}`;
+  return new StackError('precondition.leader-changed', `${change}; ${noFile}; run the backup again`);
+}

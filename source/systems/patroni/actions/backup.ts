@@ -11,14 +11,13 @@ import { findPostgresLeader } from './postgres-leader.ts';
 
 const replaceChoice: ActionChoice = { id: 'replace', label: 'replace it' };
 
-/** Summarises a finished dump: file name, databases, size and source member. */
 const describeDump = (path: string, { databases, bytes: size }: DumpSummary, member: string): string =>
   `${basename(path)}: ${list(databases.map(({ name }) => sanitizeLine(name)).filter((name) => name !== 'template1'))}, ${bytes(size)} of SQL, from ${member}`;
 
 /** Returns why backup and restore are unavailable in this state, or null if they are available. */
 export function backupUnavailableReason({ report }: StackState): string | null {
-  if (report.patroni === null) return 'there is no Patroni';
-  return report.patroni.leader === null ? 'nobody leads' : null;
+  if (report.patroni === null) return 'this stack has no Patroni';
+  return report.patroni.leader === null ? 'Patroni has no leader' : null;
 }
 
 export const prepareLeaderDump: Dump['from'] = async (means) => {
@@ -33,24 +32,24 @@ export const prepareLeaderDump: Dump['from'] = async (means) => {
 export const backupAction: Action = {
   id: 'patroni.backup',
   label: 'Back up database',
-  does: 'Writes every database and role to a file: pg_dumpall on whoever leads.',
+  does: 'Saves all databases and roles to a file by running pg_dumpall on the leader.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'safe',
   many: false,
-  ask: { what: 'File', hint: 'backup.sql, or backup.sql.gz for a compressed one', initial: '' },
+  ask: { what: 'File', hint: 'backup.sql, or backup.sql.gz to compress it', initial: '' },
   unavailable: (_target, seen) => backupUnavailableReason(seen),
   async preview({ seen, input }) {
-    if (input.trim() === '') return refusedPreview('say which file');
+    if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());
     const { exists, obstacle } = await checkOutputPath(path);
     if (obstacle !== null) return refusedPreview(obstacle);
     const leader = seen.report.patroni?.leader ?? null;
-    if (leader === null) return refusedPreview('nobody leads');
+    if (leader === null) return refusedPreview('Patroni has no leader');
     return previewOf({
       effects: [
-        `${leader} reads everything out, next to its other work; nobody waits.`,
-        ...(exists ? [`${path} is there already, and would be replaced once the new one is whole.`] : []),
+        `The backup is read from ${leader} while it keeps serving clients; they are not blocked.`,
+        ...(exists ? [`${path} already exists. It is replaced once the new backup is complete.`] : []),
       ],
       literal: [`${dumpArgv.join(' ')}   # on ${leader}, into ${path}`],
       choices: exists ? [cancelChoice, replaceChoice] : [{ id: 'go', label: 'back up' }],
@@ -60,10 +59,10 @@ export const backupAction: Action = {
     if (choice === cancelChoice.id) return cancelledMessage;
     const path = resolveUserPath(input.trim());
     if (choice !== replaceChoice.id && (await checkOutputPath(path)).exists) {
-      throw new StackError('precondition', `${path} is there by now; nothing was done`);
+      throw new StackError('precondition.file-exists', `${path} was created in the meantime; no backup was saved`);
     }
     const { member, write } = await prepareLeaderDump(means);
-    say(`${member} is read`);
+    say(`reading from ${member}`);
     return write(path, { signal });
   },
 };

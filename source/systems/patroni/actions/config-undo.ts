@@ -11,11 +11,8 @@ export type PatroniConfigUndo = {
 
 /** Creates an undo step from the current value. @throws StackError if no member answers */
 export async function createPatroniConfigUndo(access: readonly Access[]): Promise<PatroniConfigUndo> {
-  return {
-    op: 'patroni-settle',
-    name: syncNodeCount,
-    patch: { synchronous_node_count: await readSyncNodeCount(access) },
-  };
+  const patch = { synchronous_node_count: await readSyncNodeCount(access) };
+  return { op: 'patroni-settle', name: syncNodeCount, patch };
 }
 
 /**

@@ -16,7 +16,7 @@ const newline = 10;
 const copyTerminator = Buffer.from('\n\\.\n');
 
 /** Creates the error for an invalid dump. Its message is worded to follow the file name in a sentence. */
-export const invalidDump = (reason: string): StackError => new StackError('garbage', reason);
+export const invalidDump = (reason: string): StackError => new StackError('garbage.invalid-dump', reason);
 
 /** Splits the output of pg_dumpall, chunk by chunk. @throws StackError `garbage` for content that pg_dumpall never writes */
 export function createDumpSplitter() {
@@ -63,7 +63,7 @@ export function createDumpSplitter() {
   return {
     *push(chunk: Buffer): Generator<DumpPiece> {
       // PostgreSQL's text types cannot hold a NUL byte, and bytea is written in hex.
-      if (chunk.includes(0)) throw invalidDump('contains zero bytes, so it is damaged or not a dump of pg_dumpall');
+      if (chunk.includes(0)) throw invalidDump('contains NUL bytes, so it is damaged or not a pg_dumpall dump');
       pending = pending.length === 0 ? chunk : Buffer.concat([pending, chunk]);
       for (;;) {
         if (inRows) {

@@ -37,9 +37,9 @@ const footerBytes = 400;
 /** pg_dump never writes more than a few consecutive empty lines. */
 const maxEmptyLines = 1_000;
 
-const notADump = 'is not a dump of pg_dumpall';
+const notADump = 'is not a pg_dumpall dump';
 const reencodedMessage = (how: string): string =>
-  `was saved ${how}, which changes the data: have pg_dumpall write it itself (--file)`;
+  `was saved ${how}, which changes the data; create the dump with pg_dumpall --file`;
 
 /** Summarises a dump as it is streamed, in bounded memory. After the first problem it only checks for the footer. */
 export function createDumpScanner() {
@@ -57,7 +57,7 @@ export function createDumpScanner() {
     // A UTF-16 byte order mark, as written by `>` in Windows PowerShell.
     if (/^(\xff\xfe|\xfe\xff)/.test(head)) throw invalidDump(reencodedMessage('in UTF-16'));
     const match = header.exec(head);
-    if (match?.[1] === '\r') throw invalidDump(reencodedMessage('with the line ends of Windows'));
+    if (match?.[1] === '\r') throw invalidDump(reencodedMessage('with Windows line endings'));
     hasHeader = match !== null;
     if (!hasHeader && head.length >= headerBytes) throw invalidDump(notADump);
   }
@@ -67,7 +67,7 @@ export function createDumpScanner() {
     if (emptyLines > maxEmptyLines) throw invalidDump(`has more than ${maxEmptyLines} empty lines in a row`);
     if (text === '') return;
     if (/^DROP (DATABASE|ROLE|TABLESPACE) /.test(text)) {
-      throw invalidDump('was made with --clean, which drops databases that are in use; make it without');
+      throw invalidDump('was created with --clean, which drops databases that are in use; omit that option');
     }
     version ??= /^-- Dumped from database version (\S+)/.exec(text)?.[1] ?? null;
     hasPgCron ||= text.startsWith('CREATE EXTENSION IF NOT EXISTS pg_cron ');
@@ -96,7 +96,7 @@ export function createDumpScanner() {
 
   function finalProblem(complete: boolean): string | null {
     if (!hasHeader) return notADump;
-    if (!complete || !pieces.isBalanced()) return 'is cut short: its last line is missing';
+    if (!complete || !pieces.isBalanced()) return 'is truncated: its last line is missing';
     const missing = [...databases.values()].find(
       ({ name, create }) => create === null && !builtInDatabases.includes(name),
     );
@@ -134,5 +134,4 @@ export function createDumpScanner() {
   };
 }
 
-/** These databases exist on every server. */
 const builtInDatabases: readonly string[] = ['postgres', 'template1'];

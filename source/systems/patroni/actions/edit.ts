@@ -26,7 +26,7 @@ const applyTimeoutMs = 45_000;
 export const patroniEdit: Action = {
   id: 'patroni.edit',
   label: 'Edit setting',
-  does: 'Changes a setting of Patroni or PostgreSQL for the whole cluster, after a look at the difference.',
+  does: 'Changes a Patroni or PostgreSQL setting for the whole cluster, and shows the diff first.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'disrupts',
@@ -54,22 +54,21 @@ async function preview({ input, seen, means }: ActionContext): Promise<ActionPre
   }
   const config = await readPatroni(access, '/config');
   const diff = settingDiffOf(config, setting);
-  if (diff.length === 0) return refusedPreview(`${setting.path.at(-1)} is so already`);
+  if (diff.length === 0) return refusedPreview(`${setting.path.at(-1)} already has that value`);
   const name = parameterNameOf(setting);
   const parameter = name === null ? null : await tryReadParameter(access, name);
-  if (name !== null && parameter === null) return refusedPreview(`PostgreSQL has no setting "${name}"`);
+  if (name !== null && parameter === null) return refusedPreview(`unknown PostgreSQL setting "${name}"`);
   if (parameter !== null && parameter !== 'unknown' && setting.value !== null) {
     const reason = validateParameterValue(parameter, setting.value);
     if (reason !== null) return refusedPreview(reason);
   }
+  const redacted = { ...setting, value: redactSettingValue(setting.value) };
   return previewOf({
     effects: [...describeEffects(setting, parameter, config), ...timingWarnings(config, setting)],
     literal: [formatPatroniRequest('PATCH', '/config', toConfigPatch(setting))],
-    kept: [
-      formatPatroniRequest('PATCH', '/config', toConfigPatch({ ...setting, value: redactSettingValue(setting.value) })),
-    ],
+    kept: [formatPatroniRequest('PATCH', '/config', toConfigPatch(redacted))],
     diff,
-    choices: [{ id: 'go', label: 'send it' }],
+    choices: [{ id: 'go', label: 'apply' }],
   });
 }
 
@@ -86,22 +85,23 @@ function describeEffects(
   config: Fields,
 ): readonly string[] {
   if (parameter === null) {
-    const settingName = setting.path.at(-1) ?? '';
-    const default_ = setting.value === null ? 'Its default holds from then on. ' : '';
-    const sync = settingName === 'synchronous_mode' && (setting.value === false || setting.value === null);
+    const resetNote = setting.value === null ? 'The setting returns to its default. ' : '';
+    const disablesSync =
+      setting.path.at(-1) === 'synchronous_mode' && (setting.value === false || setting.value === null);
     return [
-      `${default_}Every member of Patroni takes it in its next round.`,
-      ...(sync ? ['Without synchronous mode a failover may lose what was acknowledged.'] : []),
+      `${resetNote}Each Patroni member applies the change in its next cycle.`,
+      ...(disablesSync ? ['Without synchronous mode, a failover may lose acknowledged writes.'] : []),
     ];
   }
   if (parameter === 'unknown')
-    return ['PostgreSQL could not be asked whether it takes this, and whether it needs a restart.'];
+    return ['PostgreSQL could not be queried, so it is unknown whether the value is valid and requires a restart.'];
   const { name, shown, context } = parameter;
-  const now = currentSettingValue(config, setting) === undefined ? [`${name} is ${shown} now, by default.`] : [];
+  const now =
+    currentSettingValue(config, setting) === undefined ? [`${name} is currently ${shown} (the default).`] : [];
   const needs =
     context === 'postmaster'
-      ? 'It needs a restart: every member waits for one, and "Restart pending" does that.'
-      : 'It holds without a restart, from the next round of each member on.';
+      ? 'The change requires a restart of every member: use "Restart pending" afterwards.'
+      : 'Each member applies the change in its next cycle, without a restart.';
   return [...now, needs];
 }
 
@@ -115,61 +115,56 @@ async function run(running: ActionRunContext): Promise<string> {
   const responsive = connections.filter(({ member }) => answering.has(member.name));
   const name = parameterNameOf(setting);
   const before = await Promise.all(responsive.map((access) => readBaseline(access, name)));
-  await changePatroni(
-    connections[0],
-    { method: 'PATCH', path: '/config', body: toConfigPatch(setting) },
-    requestTimeoutMs,
-  );
-  say(`${connections[0].member.name} took it`);
-  const rounds = 2 * (patroniSettings(seen).loopWaitMs / 1_000) + 2;
+  const body = toConfigPatch(setting);
+  await changePatroni(connections[0], { method: 'PATCH', path: '/config', body }, requestTimeoutMs);
+  say(`${connections[0].member.name} accepted the change`);
+  const settleSeconds = 2 * (patroniSettings(seen).loopWaitMs / 1_000) + 2;
   const states = await Promise.all(
     responsive.map(async (access, index) => {
-      const state = await waitUntilApplied(running, access, { name, before: before[index] ?? unknownBaseline, rounds });
+      const state = await waitUntilApplied(running, access, name, before[index] ?? unknownBaseline, settleSeconds);
       say(`${access.member.name}: ${state}`);
       return { member: access.member.name, state };
     }),
   );
   const waiting = states.filter(({ state }) => state === pendingRestartText).map(({ member }) => member);
-  const summary =
-    setting.value === null
-      ? `${setting.path.at(-1)} is taken out`
-      : `${setting.path.at(-1)} is ${redactSettingValue(setting.value)}`;
+  const summary = `${setting.path.at(-1)} is ${redactSettingValue(setting.value) ?? 'unset'}`;
   if (waiting.length === 0) return `${summary} on ${list(states.map(({ member }) => member))}`;
-  return `${summary}; ${list(waiting)} ${waiting.length === 1 ? 'waits' : 'wait'} for a restart`;
+  return `${summary}; ${list(waiting)} ${waiting.length === 1 ? 'requires' : 'require'} a restart`;
 }
 
-const pendingRestartText = 'waits for a restart';
+const pendingRestartText = 'restart pending';
 
 /** A member's state before the change: its `dcs_last_seen` (seconds, by its own clock) and the parameter's value. */
-type MemberBaseline = { readonly round: number; readonly shown: string | null };
-const unknownBaseline: MemberBaseline = { round: 0, shown: null };
+type MemberBaseline = { readonly lastSeen: number; readonly shown: string | null };
+const unknownBaseline: MemberBaseline = { lastSeen: 0, shown: null };
 
 async function readBaseline(access: Access, name: string | null): Promise<MemberBaseline> {
   const shown = name === null ? null : await readParameter(access, name).catch(() => null);
-  const { dcs_last_seen: round } = await readPatroni(access, '/patroni').catch((): Fields => ({}));
-  return { round: Number(round ?? 0), shown: shown?.shown ?? null };
+  const { dcs_last_seen: lastSeen } = await readPatroni(access, '/patroni').catch((): Fields => ({}));
+  return { lastSeen: Number(lastSeen ?? 0), shown: shown?.shown ?? null };
 }
 
 /**
  * Waits until the member has applied the change, and describes the result. It is applied when the value changes, a
- * restart is pending, or `rounds` seconds have passed (the value may have been the same). @throws StackError `timeout`
+ * restart is pending, or `settleSeconds` have passed (the value may have been the same). @throws StackError `timeout`
  */
 function waitUntilApplied(
   { signal }: ActionRunContext,
   access: Access,
-  options: { readonly name: string | null; readonly before: MemberBaseline; readonly rounds: number },
+  name: string | null,
+  before: MemberBaseline,
+  settleSeconds: number,
 ): Promise<string> {
-  const { name, before, rounds } = options;
   const check = async (): Promise<string | null> => {
     signal.throwIfAborted();
-    const settingName = await readPatroni(access, '/patroni');
-    const round = Number(settingName.dcs_last_seen ?? 0) - before.round;
-    if (name === null) return round > 0 ? 'has it' : null;
-    if (settingName.pending_restart === true && round > 0) return pendingRestartText;
+    const status = await readPatroni(access, '/patroni');
+    const elapsedSeconds = Number(status.dcs_last_seen ?? 0) - before.lastSeen;
+    if (name === null) return elapsedSeconds > 0 ? 'applied' : null;
+    if (status.pending_restart === true && elapsedSeconds > 0) return pendingRestartText;
     const parameter = await readParameter(access, name);
     const changed = parameter !== null && parameter.shown !== before.shown;
-    if (!changed && round < rounds) return null;
-    return parameter === null ? 'has it' : `${parameter.name} is ${redactSettingValue(parameter.shown)}`;
+    if (!changed && elapsedSeconds < settleSeconds) return null;
+    return parameter === null ? 'applied' : `${parameter.name} is ${redactSettingValue(parameter.shown)}`;
   };
-  return pollUntil(check, { everyMs: 300, deadlineMs: applyTimeoutMs, what: `${access.member.name} has it` });
+  return pollUntil(check, { everyMs: 300, deadlineMs: applyTimeoutMs, what: `${access.member.name} has applied it` });
 }

@@ -30,27 +30,27 @@ const signalFunctions = { cancel: 'pg_cancel_backend', end: 'pg_terminate_backen
 export const endSession: Action = {
   id: 'patroni.end-session',
   label: 'End a session',
-  does: 'Cancels what a session of this Postgres runs, or ends the session.',
+  does: 'Cancels the query of a session on this member, or terminates the session.',
   scope: 'member',
   system: 'patroni',
   danger: 'disrupts',
   many: false,
-  ask: { what: 'Process', hint: 'its pid, as the sessions (Q) and pg_stat_activity show it', initial: '' },
+  ask: { what: 'Process', hint: 'the pid, as shown in Sessions (Q) and pg_stat_activity', initial: '' },
   unavailable: patroniUnavailableReason,
   async preview({ targets: [target], input, means }) {
-    if (target === undefined || !/^\d{1,9}$/.test(input)) return refusedPreview('a process is a number: its pid');
+    if (target === undefined || !/^\d{1,9}$/.test(input)) return refusedPreview('the pid must be a number');
     const row = await readSession(await accessOf(means, target), input);
-    if (row === undefined) return refusedPreview(`${target.name} has no session ${input}: it has ended`);
+    if (row === undefined) return refusedPreview(`${target.name} has no session with pid ${input}`);
     const application = sanitizeLine(textOf(row.application));
     const owner = textOf(row.kind) !== 'client backend' ? 'PostgreSQL' : /^(Patroni|paws-top)\b/.exec(application)?.[0];
-    if (owner !== undefined) return refusedPreview(`the session ${input} is one of ${owner}'s own`);
+    if (owner !== undefined) return refusedPreview(`session ${input} belongs to ${owner} itself`);
     const runs = textOrNull(row.runs);
     const applicationNote = application === '' ? '' : `, as "${application}"`;
     return previewOf({
       effects: [
         `${sanitizeLine(textOf(row.user))} is connected to ${sanitizeLine(textOf(row.database))}${applicationNote}, since ${textOf(row.since)} UTC.`,
-        ...(runs === null ? [] : [`To cancel ends this with an error: ${sanitizeLine(redactSql(runs, true))}`]),
-        'To end the session undoes its open transaction; its client has to connect anew.',
+        ...(runs === null ? [] : [`Cancelling makes this query fail: ${sanitizeLine(redactSql(runs, true))}`]),
+        'Ending the session rolls back its open transaction, and the client must reconnect.',
       ],
       literal: [
         ...(runs === null ? [] : [`select ${signalFunctions.cancel}(${input})   -- cancel`]),
@@ -64,20 +64,17 @@ export const endSession: Action = {
     });
   },
   async run({ targets: [target], input, means, choice }) {
-    if (target === undefined) throw new StackError('internal', 'nobody is meant');
+    if (target === undefined) throw new StackError('internal', 'no member is selected');
     const cancels = choice === 'cancel';
     const access = await accessOf(means, target);
     const before = await readSession(access, input);
     await queryPostgresOnce(access, `select ${signalFunctions[cancels ? 'cancel' : 'end']}($1::int)`, [input]);
-    const what = cancels ? `the query of session ${input} has ended` : `the session ${input} has ended`;
-    await pollUntil(
-      async () => {
-        const now = await readSession(access, input);
-        const isOver = now === undefined || now.since !== before?.since || (cancels && now.runs === null);
-        return isOver ? true : null;
-      },
-      { everyMs: 100, deadlineMs: endTimeoutMs, what },
-    );
+    const what = cancels ? `the query of session ${input} has ended` : `session ${input} has ended`;
+    const checkEnded = async () => {
+      const now = await readSession(access, input);
+      return now === undefined || now.since !== before?.since || (cancels && now.runs === null) ? true : null;
+    };
+    await pollUntil(checkEnded, { everyMs: 100, deadlineMs: endTimeoutMs, what });
     return what;
   },
 };

@@ -15,7 +15,7 @@ async function setPaused({ means, seen, say, signal }: ActionRunContext, paused:
   const [access] = patroniConnections(await means.access(), seen.report.patroni?.leader ?? null);
   const since = Date.now();
   await changePatroni(access, { method: 'PATCH', path, body }, requestTimeoutMs);
-  say(`${access.member.name} took it`);
+  say(`${access.member.name} accepted the change`);
   await means.until((now) => allMembersReportMode(paused, now, since), {
     deadlineMs: confirmTimeoutMs,
     what: `every member ${paused ? 'is in maintenance mode' : 'has left maintenance mode'}`,
@@ -36,42 +36,40 @@ export const patroniModeActions: readonly Action[] = [
     ...base,
     id: 'patroni.pause',
     label: 'Maintenance on',
-    does: 'Puts Patroni into maintenance mode: it watches, and fails nothing over.',
+    does: 'Puts Patroni into maintenance mode: automatic failover is turned off.',
     danger: 'disrupts',
-    unavailable: (_target, { report }) => (report.patroni?.paused ? 'it is in maintenance mode already' : null),
+    unavailable: (_target, { report }) => (report.patroni?.paused ? 'maintenance mode is already on' : null),
     preview: async () =>
       previewOf({
-        effects: [
-          'Writes go on. Until maintenance mode is left a dead leader is not replaced, and a stopped Postgres is not started.',
-        ],
+        effects: ['Writes continue, but Patroni will not replace a failed leader or start a stopped Postgres.'],
         literal: [formatPatroniRequest('PATCH', path, bodyFor(true))],
         choices: [{ id: 'go', label: 'maintenance mode on' }],
       }),
     async run(running) {
       await setPaused(running, true);
-      return 'Patroni is in maintenance mode: nothing is failed over';
+      return 'Patroni is in maintenance mode: automatic failover is off';
     },
   },
   {
     ...base,
     id: 'patroni.resume',
     label: 'Maintenance off',
-    does: 'Ends maintenance mode: Patroni fails over again.',
+    does: 'Ends maintenance mode: automatic failover is turned back on.',
     danger: 'safe',
-    unavailable: (_target, { report }) => (report.patroni?.paused ? null : 'it is not in maintenance mode'),
+    unavailable: (_target, { report }) => (report.patroni?.paused ? null : 'maintenance mode is already off'),
     preview: async ({ seen }) =>
       previewOf({
         effects: [
           seen.report.patroni?.leader == null
-            ? 'Patroni elects a leader at once, and starts what does not run.'
-            : 'Patroni fails over again, and starts what does not run.',
+            ? 'Patroni elects a leader immediately, and starts any stopped Postgres.'
+            : 'Automatic failover is turned back on, and Patroni starts any stopped Postgres.',
         ],
         literal: [formatPatroniRequest('PATCH', path, bodyFor(false))],
         choices: [{ id: 'go', label: 'maintenance mode off' }],
       }),
     async run(running) {
       await setPaused(running, false);
-      return 'Patroni fails over again';
+      return 'Patroni has left maintenance mode: automatic failover is on';
     },
   },
 ];

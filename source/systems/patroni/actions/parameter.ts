@@ -37,7 +37,7 @@ export async function readParameter(access: Access, name: string): Promise<Postg
 }
 
 /** Patroni replaces a value below these minimums with its default (postgresql/config.py, CMDLINE_OPTIONS). */
-const patroniMinimums: Readonly<Record<string, readonly [least: number, usual: number]>> = {
+const patroniMinimums: Readonly<Record<string, readonly [minimum: number, defaultValue: number]>> = {
   max_connections: [25, 100],
   max_wal_senders: [3, 10],
   max_replication_slots: [4, 10],
@@ -50,23 +50,21 @@ export function validateParameterValue(
   { name, type, context, allowed, min, max }: PostgresParameter,
   value: unknown,
 ): string | null {
-  if (context === 'internal') return `${name} is told by PostgreSQL and can't be set`;
+  if (context === 'internal') return `${name} is a read-only setting`;
   const text = String(value);
-  if (type === 'enum' && !allowed.includes(text.toLowerCase())) {
-    // Most enum parameters also accept boolean keywords.
-    if (!/^(on|off|true|false)$/i.test(text)) return `${name} is one of ${allowed.join(', ')}`;
-  }
-  if (type === 'bool' && !/^(on|off|true|false|yes|no|1|0)$/i.test(text)) return `${name} is on or off`;
+  // Most enum parameters also accept boolean keywords.
+  if (type === 'enum' && !allowed.includes(text.toLowerCase()) && !/^(on|off|true|false)$/i.test(text))
+    return `${name} must be one of ${allowed.join(', ')}`;
+  if (type === 'bool' && !/^(on|off|true|false|yes|no|1|0)$/i.test(text)) return `${name} must be on or off`;
   if (type === 'integer' || type === 'real') {
-    if (!/^-?[\d.]+\s*[A-Za-z]*$/.test(text)) return `${name} is a number, and "${text}" is none`;
+    if (!/^-?[\d.]+\s*[A-Za-z]*$/.test(text)) return `${name} must be a number, not "${text}"`;
     // A value with a unit becomes NaN here and is left for PostgreSQL to validate.
     const numeric = Number(text);
-    if (!Number.isNaN(numeric) && ((min !== null && numeric < min) || (max !== null && numeric > max))) {
-      return `${name} is between ${min} and ${max}`;
-    }
+    if ((min !== null && numeric < min) || (max !== null && numeric > max))
+      return `${name} must be between ${min} and ${max}`;
     const [minimum, defaultValue] = patroniMinimums[name] ?? [];
     if (minimum !== undefined && numeric < minimum)
-      return `Patroni takes no ${name} under ${minimum}, and would set ${defaultValue} instead`;
+      return `Patroni requires ${name} to be at least ${minimum}, and would use ${defaultValue} instead`;
   }
   return null;
 }

@@ -24,23 +24,18 @@ export async function findPostgresLeader(means: ActionDependencies): Promise<Pos
   let patroni = means.seen()?.report.patroni ?? null;
   if (patroni?.leader === null) {
     // This may be the first poll, or an election may be in progress.
-    const waitOptions = { deadlineMs: leaderTimeoutMs, what: 'a Patroni member leads' };
+    const waitOptions = { deadlineMs: leaderTimeoutMs, what: 'Patroni has a leader' };
     const state = await means.until(({ report }) => report.patroni?.leader != null, waitOptions).catch(() => null);
     patroni = state?.report.patroni ?? patroni;
   }
-  if (patroni === null) {
-    throw new StackError(
-      'precondition',
-      `there is no Patroni in "${means.project}", so nobody says which database leads`,
-    );
-  }
-  if (patroni.leader === null) {
-    throw new StackError('precondition', 'no Patroni member leads now; try again when one does');
-  }
+  if (patroni === null)
+    throw new StackError('precondition.no-patroni', `cannot find the primary: "${means.project}" has no Patroni`);
+  if (patroni.leader === null)
+    throw new StackError('precondition.no-leader', 'Patroni has no leader; try again after one is elected');
   const [access, containers] = await Promise.all([means.access(), means.containers()]);
   const { leader } = patroni;
   const found = postgresMembers(access, containers).find(({ member }) => member === leader);
-  if (found === undefined) throw new StackError('precondition', `${leader} leads, but its container is not here`);
+  if (found === undefined) throw new StackError('precondition.no-container', `the leader ${leader} has no container`);
   return found;
 }
 
@@ -100,5 +95,5 @@ export async function execOnLeader(
 export function lastErrorLine(stderr: string): string {
   const lines = stderr.split('\n').filter((line) => line.trim() !== '');
   const errors = lines.filter((line) => /\b(ERROR|FATAL|PANIC|error):/.test(line));
-  return sanitizeLine(errors.at(-1) ?? lines.at(-1) ?? 'it ended without a word').trim();
+  return sanitizeLine(errors.at(-1) ?? lines.at(-1) ?? 'no error output').trim();
 }

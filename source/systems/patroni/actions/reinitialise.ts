@@ -21,32 +21,32 @@ const isStreamingSince = (member: string, { snapshot, report }: StackState, sinc
 export const patroniReinitialise: Action = {
   id: 'patroni.reinitialise',
   label: 'Reinitialise',
-  does: 'Throws the data of this replica away and copies it anew from the leader.',
+  does: 'Deletes the data of this replica and copies it from the leader again.',
   scope: 'member',
   system: 'patroni',
   danger: 'destroys',
   many: false,
   ask: null,
   unavailable(target, seen) {
-    if (seen.report.patroni?.leader === (target.member ?? target.name)) return 'it leads: only a replica can';
-    if (seen.report.patroni?.leader == null) return 'nobody leads, so there is nothing to copy';
+    if (seen.report.patroni?.leader === (target.member ?? target.name)) return 'only for a replica, not the leader';
+    if (seen.report.patroni?.leader == null) return 'there is no leader to copy from';
     return patroniUnavailableReason(target, seen);
   },
   preview: async ({ targets, seen }) => {
     const name = targets[0]?.name ?? '';
     const syncStandbyWarning = patroniLeadership.confirms?.(targets[0]?.member ?? name, seen.report)
-      ? ['It is the sync standby: commits wait until Patroni names another, and none is redundant while none is.']
+      ? ['It is the sync standby: commits wait until Patroni picks another; without one, they are only on the leader.']
       : [];
     const redundancyWarning =
-      (seen.report.patroni?.canLose ?? 0) < 2 ? ['Until the copy is done there is less to spare.'] : [];
+      (seen.report.patroni?.canLose ?? 0) < 2 ? ['Redundancy is reduced until the copy is complete.'] : [];
     return previewOf({
       effects: [
-        `${name} loses its data directory and copies the leader's, ${seen.report.patroni?.leader}; awaited until it streams.`,
-        'It copies as the replication user: where its log says that this one is refused, mend that first, or nothing is left.',
+        `The data directory of ${name} is deleted and copied from the leader, ${seen.report.patroni?.leader}. paws-top waits until it is streaming.`,
+        'The copy uses the replication user. If the log shows that its login fails, fix that first, or the replica is left empty.',
         ...syncStandbyWarning,
         ...redundancyWarning,
       ],
-      literal: [`${formatPatroniRequest('POST', path, body)}   # at ${name}`],
+      literal: [`${formatPatroniRequest('POST', path, body)}   # on ${name}`],
       choices: [{ id: 'go', label: 'reinitialise' }],
     });
   },
@@ -63,12 +63,12 @@ export const patroniReinitialise: Action = {
       const fresh = (now.postmaster_start_time ?? null) !== null && now.postmaster_start_time !== before;
       return fresh ? true : null;
     };
-    const what = `${name} streams again`;
+    const what = `${name} is streaming again`;
     await pollUntil(checkRestarted, { everyMs: 500, deadlineMs: copyTimeoutMs, what });
     const since = Date.now();
     await means.until((now) => isStreamingSince(name, now, since), { deadlineMs: copyTimeoutMs, what, signal });
-    say(`${name} streams again`);
+    say(what);
     await waitUntilHealthy(running, memberTarget('patroni', name, seen), Date.now());
-    return `${name} has a new copy of the data and streams`;
+    return `${name} has a new copy of the data and is streaming`;
   },
 };

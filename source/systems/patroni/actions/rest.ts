@@ -10,7 +10,8 @@ const readTimeoutMs = 2_000;
 /** Opens an authenticated client for a member's REST API, passes it to `use`, and closes it afterwards. */
 export async function withPatroni<T>(access: Access, use: (client: JsonClient) => Promise<T>): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
-  if (endpoint === null) throw failure('unreachable', member.name, undefined, 'no published port, no address');
+  if (endpoint === null)
+    throw failure('unreachable', member.name, undefined, 'it has no published port and no reachable address');
   const { username, password } = credentials;
   const secret = username === null || password === null ? null : basicAuthorization(username, password);
   const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint), () => secret);
@@ -30,14 +31,14 @@ export function patroniConnections(
   const [best, ...others] = connections.toSorted(
     (a, b) => Number(b.member.name === first) - Number(a.member.name === first),
   );
-  if (best === undefined) throw new StackError('unreachable', 'no Patroni member can be reached from here');
+  if (best === undefined) throw new StackError('unreachable.no-member', 'no Patroni member is reachable');
   return [best, ...others];
 }
 
-/** Returns the connection to the named member. @throws StackError `unreachable` */
 export function patroniConnectionTo(access: readonly Access[], name: string): Access {
   const [connection] = patroniConnections(access, name);
-  if (connection.member.name !== name) throw failure('unreachable', name, undefined, 'no published port, no address');
+  if (connection.member.name !== name)
+    throw failure('unreachable', name, undefined, 'it has no published port and no reachable address');
   return connection;
 }
 
@@ -58,19 +59,23 @@ export async function changePatroni(
   timeoutMs: number,
 ): Promise<string> {
   const { method, path, body } = request;
-  const { status, text } = await requestWithTimeout<HttpTextResponse>(access, timeoutMs, (client, signal) =>
+  const response = await requestWithTimeout(access, timeoutMs, (client, signal) =>
     method === 'PATCH' ? client.patchForText(path, body, signal) : client.postForText(path, body, signal),
   );
-  if (status >= 200 && status < 300) return text.trim();
+  if (response.status >= 200 && response.status < 300) return response.text.trim();
+  throw patroniRejectionError(access, response);
+}
+
+export function patroniRejectionError({ member, endpoint }: Access, { status, text }: HttpTextResponse): StackError {
   const detail = text.startsWith('<') ? '' : `, ${text.trim()}`; // omit Python's HTML error page for malformed requests
-  throw failure('rejected', subjectOf(access.member.name, access.endpoint), undefined, `HTTP ${status}${detail}`);
+  return failure('rejected', subjectOf(member.name, endpoint), undefined, `HTTP ${status}${detail}`);
 }
 
 /** Formats a request for display in a dialog, such as `PATCH /config {"pause":true}`. */
 export const formatPatroniRequest = (method: 'POST' | 'PATCH', path: string, body: object): string =>
   `${method} ${path} ${JSON.stringify(body)}`;
 
-async function requestWithTimeout<T>(
+export async function requestWithTimeout<T>(
   access: Access,
   timeoutMs: number,
   send: (client: JsonClient, signal: AbortSignal) => Promise<T>,

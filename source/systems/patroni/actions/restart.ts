@@ -15,10 +15,9 @@ const pendingOnly = { restart_pending: true };
 
 const memberOf = (target: Target): string => target.member ?? target.name;
 
-/** Returns an "unavailable" reason if Patroni does not answer on the target member, and null if it does. */
 export function patroniUnavailableReason(target: Target, { report }: StackState): string | null {
   const row = report.patroni?.members.find(({ name }) => name === memberOf(target));
-  return row?.reading === 'ok' ? null : 'Patroni does not answer there';
+  return row?.reading === 'ok' ? null : 'no answer from Patroni';
 }
 
 const pendingMembers = ({ report }: StackState): readonly string[] =>
@@ -33,25 +32,25 @@ async function restartOne(running: ActionRunContext, name: string, body: object)
   const since = Date.now();
   await waitUntilHealthy(running, memberTarget('patroni', name, before), since);
   await untilSettled(running, 'patroni', { before, since, settled: isReplicationRestored });
-  say(`Postgres of ${name} restarted`);
+  say(`Postgres on ${name} restarted`);
   return connection;
 }
 
 const leaderRestartWarning = (names: readonly string[], { report }: StackState): readonly string[] =>
   names.includes(report.patroni?.leader ?? '')
-    ? [`${report.patroni?.leader} leads: writes stop for about 2 s while its Postgres restarts; it stays leader.`]
+    ? [`${report.patroni?.leader} is the leader: writes stop for about 2 s while Postgres restarts; no failover.`]
     : [];
 
 const syncStandbyWarnings = (names: readonly string[], { report }: StackState): readonly string[] =>
   (report.patroni?.members ?? [])
     .filter(({ name, role }) => names.includes(name) && role === 'sync_standby')
-    .map(({ name }) => `${name} is the sync standby: commits wait a moment until it is back or another is named.`);
+    .map(({ name }) => `${name} is the sync standby: commits wait briefly until it is back or Patroni picks another.`);
 
 export const patroniRestartActions: readonly Action[] = [
   {
     id: 'patroni.reload',
     label: 'Reload',
-    does: 'Has Patroni at this member read its configuration file again.',
+    does: 'Makes Patroni on this member reload its configuration file.',
     scope: 'member',
     system: 'patroni',
     danger: 'safe',
@@ -60,25 +59,24 @@ export const patroniRestartActions: readonly Action[] = [
     unavailable: patroniUnavailableReason,
     preview: async ({ targets }) =>
       previewOf({
-        effects: ['Nobody notices; settings that need a restart wait for one.'],
-        literal: targets.map((target) => `${formatPatroniRequest('POST', '/reload', {})}   # at ${target.name}`),
+        effects: ['Clients are not affected. Settings that require a restart stay pending.'],
+        literal: targets.map((target) => `${formatPatroniRequest('POST', '/reload', {})}   # on ${target.name}`),
         choices: [{ id: 'go', label: 'reload' }],
       }),
     async run({ targets, means, say }) {
       const access = await means.access();
       for (const target of targets) {
         const connection = patroniConnectionTo(access, memberOf(target));
-        say(
-          `${target.name}: ${await changePatroni(connection, { method: 'POST', path: '/reload', body: {} }, requestTimeoutMs)}`,
-        );
+        const answer = await changePatroni(connection, { method: 'POST', path: '/reload', body: {} }, requestTimeoutMs);
+        say(`${target.name}: ${answer}`);
       }
-      return `${namesOf(targets)} ${targets.length > 1 ? 'read their' : 'reads its'} configuration again`;
+      return `configuration reload requested on ${namesOf(targets)}`;
     },
   },
   {
     id: 'patroni.restart',
     label: 'Restart Postgres',
-    does: 'Has Patroni restart Postgres of this member, without its container.',
+    does: 'Restarts Postgres on this member through Patroni; the container keeps running.',
     scope: 'member',
     system: 'patroni',
     danger: 'disrupts',
@@ -90,11 +88,11 @@ export const patroniRestartActions: readonly Action[] = [
       const warnings = [...leaderRestartWarning(names, seen), ...syncStandbyWarnings(names, seen)];
       return previewOf({
         effects: [
-          ...(warnings.length === 0 ? [`${list(names)}: a replica, writes go on.`] : warnings),
-          `Awaited until healthy, ${healthyTimeoutMs / 1_000} s at most.`,
+          ...(warnings.length === 0 ? [`Restarting ${list(names)} does not interrupt writes.`] : warnings),
+          `paws-top waits up to ${healthyTimeoutMs / 1_000} s for each member to be healthy.`,
         ],
         literal: sortForShutdown(targets, seen, () => patroniLeadership).map(
-          (target) => `${formatPatroniRequest('POST', '/restart', {})}   # at ${target.name}`,
+          (target) => `${formatPatroniRequest('POST', '/restart', {})}   # on ${target.name}`,
         ),
         choices: [{ id: 'go', label: 'restart' }],
       });
@@ -105,29 +103,29 @@ export const patroniRestartActions: readonly Action[] = [
         running.signal.throwIfAborted();
         await restartOne(running, memberOf(target), {});
       }
-      return `Postgres of ${namesOf(ordered)} restarted`;
+      return `Postgres on ${namesOf(ordered)} restarted`;
     },
   },
   {
     id: 'patroni.restart-pending',
     label: 'Restart pending',
-    does: 'Has Patroni restart Postgres of those members that wait for it, replicas first, the leader last.',
+    does: 'Restarts Postgres on the members with a pending restart: replicas first, the leader last.',
     scope: 'cluster',
     system: 'patroni',
     danger: 'disrupts',
     many: false,
     ask: null,
-    unavailable: (_target, seen) => (pendingMembers(seen).length > 0 ? null : 'no member waits for a restart'),
+    unavailable: (_target, seen) => (pendingMembers(seen).length > 0 ? null : 'no restart is pending'),
     preview: async ({ seen }) => {
       const names = pendingMembers(seen);
       return previewOf({
         effects: [
-          `${list(names)} ${names.length === 1 ? 'waits' : 'wait'} for a restart.`,
+          `A restart is pending on ${list(names)}.`,
           ...leaderRestartWarning(names, seen),
           ...syncStandbyWarnings(names, seen),
         ],
         literal: orderedPending(seen).map(
-          (name) => `${formatPatroniRequest('POST', '/restart', pendingOnly)}   # at ${name}`,
+          (name) => `${formatPatroniRequest('POST', '/restart', pendingOnly)}   # on ${name}`,
         ),
         choices: [{ id: 'go', label: 'restart' }],
       });
@@ -152,8 +150,9 @@ async function restartPending(running: ActionRunContext): Promise<string> {
   const done: string[] = [];
   let waiting = orderedPending(means.seen() ?? seen);
   for (let attemptsLeft = 2 * waiting.length + 1; waiting.length > 0; attemptsLeft -= 1) {
-    if (signal.aborted) throw new StackError('precondition', `stopped: ${list(waiting)} still wait for a restart`);
-    if (attemptsLeft === 0) throw new StackError('rejected', `${list(waiting)} still wait for a restart after one`);
+    const pending = `a restart is still pending on ${list(waiting)}`;
+    if (signal.aborted) throw new StackError('precondition.interrupted', `interrupted: ${pending}`);
+    if (attemptsLeft === 0) throw new StackError('rejected.restart-pending', `${pending} after restarting`);
     const [name = ''] = waiting;
     const connection = await restartOne(running, name, pendingOnly);
     const isStillPending = (await readPatroni(connection, '/patroni')).pending_restart === true;
@@ -161,5 +160,5 @@ async function restartPending(running: ActionRunContext): Promise<string> {
     const rest = waiting.slice(1);
     waiting = isStillPending ? [...rest.toReversed(), name] : rest;
   }
-  return `Postgres of ${list(done)} restarted; nobody waits for a restart`;
+  return `Postgres on ${list(done)} restarted; no restart is pending any more`;
 }

@@ -53,19 +53,15 @@ const maxFailures = 3;
  * Removes the sessions, databases and roles of one restore (or of all restores) until none remain. Resolves with the
  * stage that the restore had reached, or null if there was nothing to remove. @throws StackError if something remains
  */
-export async function removeLeftovers(
-  server: RestoreServer,
-  runId?: string,
-): Promise<'swapped' | 'not-swapped' | null> {
+export async function removeLeftovers(server: RestoreServer, runId?: string) {
   const query = leftoversQuery(temporaryNamePattern(runId));
   let reached: 'swapped' | 'not-swapped' | null = null;
   for (let round = 0, failures = 0; ; round++) {
     const leftovers = await queryJson<Leftovers>(server, query);
     const names = [...new Set([...leftovers.databases, ...leftovers.roles])];
     if (leftovers.sessions === 0 && names.length === 0) return reached;
-    if (round === maxRounds) {
-      throw new StackError('timeout', `the restore's temporary objects are still in use: ${list(names)}`);
-    }
+    if (round === maxRounds)
+      throw new StackError('timeout.restore-cleanup', `the restore's temporary objects are in use: ${list(names)}`);
     if (leftovers.sessions > 0) {
       await sleep(250);
       continue;

@@ -26,7 +26,7 @@ export function createDumpEditor(targets: ReadonlyMap<string, string>) {
   function targetOf(database: string): string | null {
     const target = targets.get(database);
     if (target !== undefined || isTemporaryName(database)) return target ?? null;
-    throw new StackError('precondition', 'the file changed during the restore');
+    throw new StackError('precondition.file-changed', 'the file changed during the restore');
   }
 
   function trackOwnObject(text: string): void {

@@ -21,14 +21,10 @@ async function openDump(path: string): Promise<Readable> {
 /** Returns a fingerprint that changes when the file changes. @throws StackError `precondition` */
 export async function fileVersion(path: string): Promise<string> {
   const file = await stat(path).catch((error: unknown) => {
-    throw new StackError('precondition', `${path} can't be read`, { cause: error });
+    throw new StackError('precondition.unreadable-file', `cannot read ${path}`, { cause: error });
   });
-  if (!file.isFile()) {
-    throw new StackError(
-      'precondition',
-      `${path} is not a regular file; a backup is checked first, so it is read twice`,
-    );
-  }
+  if (!file.isFile())
+    throw new StackError('precondition.not-a-file', `${path} is not a regular file; restore must read it twice`);
   return [path, file.ino, file.size, file.mtimeMs].join();
 }
 
@@ -43,7 +39,7 @@ export async function checkDump(path: string, signal?: AbortSignal): Promise<Che
   if (lastChecked?.fileVersion === version) return lastChecked;
   const dump = createDumpScanner();
   for await (const chunk of readDumpChunks(path)) {
-    if (signal?.aborted) throw new StackError('precondition', 'interrupted: nothing was changed');
+    if (signal?.aborted) throw new StackError('precondition.interrupted', 'interrupted: nothing was changed');
     if (!dump.push(chunk)) break;
   }
   lastChecked = { ...dump.facts(), path, fileVersion: version };
@@ -55,16 +51,14 @@ export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
   try {
     yield* (await openDump(path)) as AsyncIterable<Buffer>;
   } catch (error) {
-    throw new StackError('precondition', `${path} can't be read to its end`, { cause: error });
+    throw new StackError('precondition.unreadable-file', `cannot read ${path} to the end`, { cause: error });
   }
 }
 
 /** Returns why the server's version cannot restore this dump, or null if it can. `server` is `server_version_num`. */
 export function restoreVersionProblem(path: string, dump: Pick<DumpSummary, 'version'>, server: number): string | null {
   if (server < 130_000) return 'restore requires PostgreSQL 13 or newer';
-  const major = Number.parseInt(dump.version ?? '0', 10);
-  if (major > Math.floor(server / 10_000)) {
-    return `${path} is from PostgreSQL ${dump.version}, newer than the server here (${Math.floor(server / 10_000)})`;
-  }
-  return null;
+  const serverMajor = Math.floor(server / 10_000);
+  const isNewer = Number.parseInt(dump.version ?? '0', 10) > serverMajor;
+  return isNewer ? `${path} is from PostgreSQL ${dump.version}, which is newer than the server (${serverMajor})` : null;
 }

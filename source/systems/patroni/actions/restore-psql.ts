@@ -71,12 +71,16 @@ export async function runPsql(
   const code = psql.exitCode();
   if (code === 0 && output.endsWith(`${endMark}\n`)) return output.slice(0, -endMark.length - 1).trim();
   if (signal?.aborted)
-    throw signal.reason instanceof StackError ? signal.reason : new StackError('precondition', 'interrupted');
-  if (stuck.signal.aborted) throw new StackError('timeout', `${subject} made no progress for ${timeoutMs / 1_000} s`);
-  if (code !== null && code > 128) throw new StackError('closed', `${subject} was killed (exit ${code})`);
-  if (code === null || code === 0) throw new StackError('closed', `${subject} ended early`, { cause: failure });
+    throw signal.reason instanceof StackError
+      ? signal.reason
+      : new StackError('precondition.interrupted', 'interrupted');
+  if (stuck.signal.aborted)
+    throw new StackError('timeout.psql', `${subject} made no progress for ${timeoutMs / 1_000} s`);
+  if (code !== null && code > 128) throw new StackError('closed.psql-killed', `${subject} was killed (exit ${code})`);
+  if (code === null || code === 0) throw new StackError('closed.psql', `${subject} ended early`, { cause: failure });
   const prefix = typeof script === 'string' || Buffer.isBuffer(script) ? '' : 'line $1: ';
-  throw new StackError('rejected', `${subject}: ${lastErrorLine(psql.said()).replace(/^psql:\S*?:(\d+): /, prefix)}`);
+  const reason = lastErrorLine(psql.said()).replace(/^psql:\S*?:(\d+): /, prefix);
+  throw new StackError('rejected.sql-error', `${subject}: ${reason}`);
 }
 
 /** Runs a query that returns one JSON value. @throws StackError */

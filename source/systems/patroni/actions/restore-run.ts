@@ -48,7 +48,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
     await runPsql(server, `CREATE ROLE ${run}; CREATE DATABASE ${run} TEMPLATE template0 CONNECTION LIMIT 0;`, session);
     await runPsql(server, prepareScript(plan), { ...session, database: run });
     if (!inPlace) await load(restore, plan);
-    if (signal.aborted) throw new StackError('precondition', 'interrupted');
+    if (signal.aborted) throw new StackError('precondition.interrupted', 'interrupted');
     say('swapping the databases');
     stage = 'swapping';
     await swap(server, plan);
@@ -63,7 +63,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
     const { state, left } = await recover(restore, runId, stage);
     await release({ left });
     if (!(error instanceof StackError)) throw error;
-    throw new StackError(error.kind, `${error.message}; ${state}`, { cause: error.cause });
+    throw new StackError(error.code, `${error.message}; ${state}`, { cause: error.cause });
   }
   await release();
 }
@@ -72,7 +72,7 @@ export async function restoreDump(restore: RestoreOptions): Promise<void> {
 async function recover({ server, inPlace }: RestoreOptions, runId: string, stage: 'loading' | 'swapping' | 'swapped') {
   const states = {
     loading: 'the old data is unchanged',
-    swapping: `it is not known whether the old ${inPlace ? 'data was dropped' : 'or the new data is in place'}`,
+    swapping: `it is unknown whether the old ${inPlace ? 'data was dropped' : 'or the new data is in place'}`,
     swapped: inPlace
       ? 'the old data is gone and the restore is incomplete; run restore again'
       : 'the new data is in place',
@@ -92,25 +92,21 @@ async function recover({ server, inPlace }: RestoreOptions, runId: string, stage
 
 async function load({ server, dump, inPlace, signal, say }: RestoreOptions, { runId }: RestorePlan): Promise<void> {
   const { run, staged } = restoreNames(runId);
-  const editor = createDumpEditor(
-    new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)])),
-  );
+  const targets = new Map(dump.databases.map(({ name }, index) => [name, inPlace ? name : staged(index)]));
+  const editor = createDumpEditor(targets);
   async function* edited(): AsyncGenerator<Buffer> {
     yield Buffer.from('\\o /dev/null \\\\ '); // no newline, so that psql's line numbers match the file
     for await (const chunk of readDumpChunks(dump.path)) yield Buffer.concat([...editor.push(chunk)]);
   }
-  say(inPlace ? 'loading the backup' : 'loading the backup beside the old data');
+  say(inPlace ? 'loading the backup' : 'loading the backup alongside the old data');
   const stop = new AbortController();
   const stopped = AbortSignal.any([signal, stop.signal]);
   void stopBeforeDiskIsFull(server, inPlace, stop);
   // An in-place load uses the default application name, so `heal` does not terminate it: the old data is already gone.
-  const session = inPlace ? {} : { applicationName: run, database: run };
-  await runPsql(server, edited(), { ...session, signal: stopped, timeoutMs: loadTimeoutMs }).finally(() =>
-    stop.abort(),
-  );
-  if ((await fileVersion(dump.path)) !== dump.fileVersion) {
-    throw new StackError('precondition', 'the file changed during the restore');
-  }
+  const session = { ...(inPlace ? {} : { applicationName: run, database: run }), timeoutMs: loadTimeoutMs };
+  await runPsql(server, edited(), { ...session, signal: stopped }).finally(() => stop.abort());
+  if ((await fileVersion(dump.path)) !== dump.fileVersion)
+    throw new StackError('precondition.file-changed', 'the file changed during the restore');
 }
 
 /** Aborts the load when disk space runs low. An in-place load has no old data to fall back on, so its limit is lower. */
@@ -118,9 +114,9 @@ async function stopBeforeDiskIsFull(server: RestoreServer, inPlace: boolean, sto
   while (await sleep(spaceCheckMs, true, { signal: stop.signal }).catch(() => false)) {
     const free = await readFreeDiskBytes(server);
     if (free === null || free >= (inPlace ? reserveBytes / 2 : reserveBytes)) continue;
-    const advice = inPlace ? 'free some' : 'free some, or restore with --in-place';
+    const advice = inPlace ? 'free up space' : 'free up space, or restore with --in-place';
     const reason = `stopped with ${bytes(free)} of disk space left on ${server.leader.member}: ${advice}`;
-    stop.abort(new StackError('precondition', reason));
+    stop.abort(new StackError('precondition.disk-full', reason));
   }
 }
 

@@ -61,7 +61,6 @@ const serverInfoQuery = `select json_build_object(
   'maxWalBytes', pg_size_bytes(current_setting('max_wal_size')),
   'leftoverBytes', (select coalesce(sum(pg_database_size(oid)), 0) from pg_database where datname ~ '${temporaryNamePattern()}'))`;
 
-/** @throws StackError */
 export async function readRestoreServerInfo(server: RestoreServer, signal?: AbortSignal): Promise<RestoreServerInfo> {
   const facts = await queryJson<RestoreServerInfo>(server, serverInfoQuery, signal);
   return { ...facts, ownRoles: [...new Set([...facts.ownRoles, ...server.leader.roles])] };
@@ -75,10 +74,7 @@ export const reserveBytes = 64 * megabyte;
  * Estimates the disk space needed for a second copy of the data. A row has a 28-byte header and needs about as much
  * again in an index, an empty database takes 8 MB, and all data also passes through the WAL.
  */
-export function estimateRestoreBytes(
-  dump: DumpSummary,
-  { maxWalBytes }: Pick<RestoreServerInfo, 'maxWalBytes'>,
-): number {
+export function estimateRestoreBytes(dump: DumpSummary, { maxWalBytes }: { readonly maxWalBytes: number }): number {
   const data = 1.5 * dump.bytes + 64 * dump.rows + 8 * megabyte * (dump.databases.length + 1);
   return data + Math.min(data, maxWalBytes) + reserveBytes;
 }

@@ -1,4 +1,4 @@
-/** Input for the SQL scripts around the dump. They are built as latin1, like the dump's lines, and returned as bytes. */
+/** The SQL scripts that run before and after a dump is loaded. They are built as latin1, like the dump's lines, and returned as bytes. */
 
 import { namesInStatement, quoteName, quoteText } from './dump-statements.ts';
 import type { DumpDatabase, DumpSummary } from './dump-summary.ts';

@@ -26,7 +26,7 @@ export const incompleteDatabases = (server: RestoreServer, runId: string): Promi
 
 export const incompleteRestoreMessage = (databases: readonly string[]): string =>
   `the old data is gone and the restore of ${list(databases)} is incomplete; ` +
-  'all but postgres are closed to clients (CONNECTION LIMIT 0); run restore again';
+  'these databases, except postgres, are closed to clients (CONNECTION LIMIT 0); run restore again';
 
 const identityQuery = `select json_build_object('systemId', system_identifier::text, 'isPrimary', not pg_is_in_recovery())
   from pg_control_system()`;
@@ -34,11 +34,11 @@ const identityQuery = `select json_build_object('systemId', system_identifier::t
 /** Removes the leftovers of an interrupted restore. After an in-place restore, it fails until the databases are restored. */
 export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
   const runId = String(data.runId);
-  if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition', 'the journal entry of the restore is damaged');
+  if (!/^[0-9a-f]{8}$/.test(runId)) throw new StackError('precondition.damaged-journal', 'invalid journal entry');
   const members = postgresMembers(access, await engine.list());
   if (members.length === 0) {
     const hint = 'start the stack and run heal again, or remove its data with down --volumes';
-    throw new StackError('unreachable', `no Patroni container was found; ${hint}`);
+    throw new StackError('unreachable.no-container', `no Patroni container was found; ${hint}`);
   }
   const answers = await Promise.allSettled(
     members.map(async (leader) => ({
@@ -53,11 +53,11 @@ export const undoRestore: RunUndo = async ({ data }, { engine, access }) => {
     const failed = answers.find((answer) => answer.status === 'rejected');
     if (failed === undefined && cluster.length === 0) return null; // the cluster was reinitialised
     const detail = failed === undefined ? '' : ` (${toProblem(failed.reason).message})`;
-    throw new StackError('unreachable', `PostgreSQL has no single primary${detail}; run heal again when it has one`);
+    throw new StackError('unreachable.no-leader', `PostgreSQL has no single primary${detail}; run heal again later`);
   }
   const reached = await removeLeftovers(primary.server, runId);
   const incomplete = await incompleteDatabases(primary.server, runId);
-  if (incomplete.length > 0) throw new StackError('precondition', incompleteRestoreMessage(incomplete));
+  if (incomplete.length > 0) throw new StackError('precondition.partial-restore', incompleteRestoreMessage(incomplete));
   if (reached === null) return null;
   return reached === 'swapped'
     ? 'the restore had completed; the replaced databases were removed'

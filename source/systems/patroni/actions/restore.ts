@@ -36,7 +36,7 @@ async function inspectServer(means: ActionDependencies, dump: CheckedDump, signa
   const server = { engine: means.engine, leader: await findPostgresLeader(means) };
   const facts = await readRestoreServerInfo(server, signal);
   const prepared = affected(facts.preparedTransactions, dump);
-  const blocked = `prepared transactions keep a database from being replaced: ${list(prepared)}; commit or roll them back first`;
+  const blocked = `cannot replace a database that has prepared transactions: ${list(prepared)}; commit or roll them back first`;
   const obstacle = restoreVersionProblem(dump.path, dump, facts.version) ?? (prepared.length > 0 ? blocked : null);
   return { server, facts, obstacle };
 }
@@ -60,13 +60,10 @@ async function inPlaceReason(
 function describeEffects(dump: CheckedDump, facts: RestoreServerInfo, member: string): readonly string[] {
   const sentence = (start: string, names: readonly string[], end = ''): readonly string[] =>
     names.length === 0 ? [] : [`${start}${list(names)}${end}.`];
+  const replaced = `Databases on ${member} that are replaced from ${basename(dump.path)}: `;
   return [
-    ...sentence(
-      '',
-      without(databasesOf(dump), []),
-      ` on ${member}: their contents are replaced by those of ${basename(dump.path)}, and connections to them are ended`,
-    ),
-    ...sentence('Not in the file, and left as they are: ', without(facts.databases, databasesOf(dump))),
+    ...sentence(replaced, without(databasesOf(dump), []), '. Their clients are disconnected'),
+    ...sentence('Databases that are not in the file and stay unchanged: ', without(facts.databases, databasesOf(dump))),
     ...sentence('Roles that are added: ', without(dump.roles, facts.roles)),
     ...sentence(
       'Subscriptions that are dropped: ',
@@ -78,7 +75,7 @@ function describeEffects(dump: CheckedDump, facts: RestoreServerInfo, member: st
       affected(facts.logicalSlots, dump),
       '. Their consumers must be synchronised again',
     ),
-    'Roles that exist keep their passwords. Replicas follow by themselves.',
+    'Existing roles keep their passwords. The replicas receive the changes automatically.',
   ];
 }
 
@@ -91,17 +88,16 @@ const inPlaceEffect =
 export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
   id: 'patroni.restore',
   label: 'Restore database',
-  does: 'Replaces databases by what a backup has: psql on whoever leads.',
+  does: 'Replaces databases with the contents of a backup by running psql on the leader.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'destroys',
   many: false,
-  ask: { what: 'File', hint: 'backup.sql or backup.sql.gz, as backed up here or made by pg_dumpall', initial: '' },
-  unavailable(_target, seen) {
-    return backupUnavailableReason(seen) ?? (seen.report.patroni?.writable === false ? 'nobody takes writes' : null);
-  },
+  ask: { what: 'File', hint: 'backup.sql or backup.sql.gz, created by paws-top or pg_dumpall', initial: '' },
+  unavailable: (_target, seen) =>
+    backupUnavailableReason(seen) ?? (seen.report.patroni?.writable === false ? 'no member accepts writes' : null),
   async preview({ means, input }) {
-    if (input.trim() === '') return refusedPreview('say which file');
+    if (input.trim() === '') return refusedPreview('enter a file name');
     const dump = await checkDump(resolveUserPath(input.trim()));
     if (dump.problem !== null) return refusedPreview(`${dump.path} ${dump.problem}`);
     const { server, facts, obstacle } = await inspectServer(means, dump);
@@ -115,7 +111,7 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
         ...(reason === null ? [] : [`${reason}.`]),
         inPlace ? inPlaceEffect : swapEffect,
       ],
-      literal: [`${restoreArgv.join(' ')} < ${dump.path}   # on ${member}, edited to fill new databases`],
+      literal: [`${restoreArgv.join(' ')} < ${dump.path}   # on ${member}, rewritten to load into new databases`],
       choices: inPlace ? [cancelChoice, inPlaceChoice] : [{ id: 'go', label: 'restore' }],
     });
   },
@@ -125,7 +121,7 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
     const before = means.seen() ?? seen;
     const dump = await checkRestorable(input, signal);
     const { server, facts, obstacle } = await inspectServer(means, dump, signal);
-    if (obstacle !== null) throw new StackError('precondition', obstacle);
+    if (obstacle !== null) throw new StackError('precondition.cannot-restore', obstacle);
     const inPlace = choice === inPlaceChoice.id;
     await restoreDump({ keep: means.keep, server, systemId: facts.systemId, dump, inPlace, signal, say });
     const restored = dump.databases.length === 0 ? 'roles' : list(without(databasesOf(dump), []));
@@ -133,8 +129,8 @@ export const createRestoreAction = (alwaysInPlace: boolean): Action => ({
     say('waiting for the replicas');
     await untilSettled(context, 'patroni', { before, since: Date.now(), settled: isReplicationRestored }).catch(
       (error: unknown) => {
-        const detail = signal.aborted ? 'interrupted while waiting for the replicas' : toProblem(error).message;
-        throw new StackError('timeout', `${result}, but: ${detail}`);
+        const detail = signal.aborted ? 'interrupted' : toProblem(error).message;
+        throw new StackError('timeout.replicas', `${result}, but the replicas may not have caught up: ${detail}`);
       },
     );
     // Clears the journal entries of earlier restores.
@@ -150,6 +146,6 @@ export const restoreAction = createRestoreAction(false);
 /** @throws StackError `precondition` unless the file is a complete dump */
 export async function checkRestorable(file: string, signal: AbortSignal): Promise<CheckedDump> {
   const dump = await checkDump(resolveUserPath(file.trim()), signal);
-  if (dump.problem !== null) throw new StackError('precondition', `${dump.path} ${dump.problem}`);
+  if (dump.problem !== null) throw new StackError('precondition.invalid-dump', `${dump.path} ${dump.problem}`);
   return dump;
 }

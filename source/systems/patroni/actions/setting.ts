@@ -23,14 +23,15 @@ const managedParameters: ReadonlySet<string> = new Set([
 /** Parses input such as `name = value`, `postgresql.use_slots = off` or `name =`. @throws StackError `usage` */
 export function parseSetting(text: string): SettingChange {
   const match = /^\s*([A-Za-z_][\w.]*)\s*=\s*(.*?)\s*$/.exec(text);
-  if (match === null) throw new StackError('usage', 'write it as: max_connections = 60 (nothing after = takes it out)');
+  if (match === null) throw new StackError('usage.invalid-setting', 'expected NAME = VALUE, or NAME = to unset it');
   const [, name = '', rawValue = ''] = match;
-  if (name === 'pause') throw new StackError('usage', 'maintenance mode is an action of its own');
+  if (name === 'pause')
+    throw new StackError('usage.pause-setting', 'use "Maintenance on" or "Maintenance off" instead');
   const path = pathOf(name);
   const isPatroniSetting = path[0] !== 'postgresql' || path[1] !== 'parameters';
   const last = path.at(-1) ?? '';
   if (!isPatroniSetting && managedParameters.has(last))
-    throw new StackError('usage', `${last} is not set here: Patroni sets it by itself`);
+    throw new StackError('usage.managed-setting', `cannot set ${last}: Patroni manages it`);
   return { path, value: readValue(rawValue, isPatroniSetting) };
 }
 
@@ -104,14 +105,10 @@ export function timingWarnings(config: Fields, setting: SettingChange): readonly
   };
   const needed = timing('loop_wait') + 2 * timing('retry_timeout');
   const name = key as keyof typeof defaultTimings;
+  const ttlWarning = `loop_wait + 2 × retry_timeout is ${duration(needed * 1_000)}, more than ttl ${duration(timing('ttl') * 1_000)}: one slow etcd request can demote the leader.`;
+  const minimumWarning = `Patroni will use ${minTimings[name]} instead, its minimum for ${name}.`;
   return [
-    ...(needed > timing('ttl')
-      ? [
-          `loop_wait + 2 × retry_timeout is ${duration(needed * 1_000)}, more than ttl ${duration(timing('ttl') * 1_000)}: a leader that is slow to reach etcd once is demoted.`,
-        ]
-      : []),
-    ...(timing(name) < minTimings[name]
-      ? [`Patroni goes on with ${minTimings[name]}: it takes no ${name} under that.`]
-      : []),
+    ...(needed > timing('ttl') ? [ttlWarning] : []),
+    ...(timing(name) < minTimings[name] ? [minimumWarning] : []),
   ];
 }

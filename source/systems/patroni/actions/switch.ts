@@ -10,25 +10,25 @@ import { formatPatroniRequest } from './rest.ts';
 export const patroniSwitchoverAction: Action = {
   id: 'patroni.switchover',
   label: 'Switch over',
-  does: 'Hands leadership to another member, chosen by you; nothing is lost.',
+  does: 'Makes a member of your choice the leader, without data loss.',
   scope: 'cluster',
   system: 'patroni',
   danger: 'disrupts',
   many: false,
   ask: null,
   unavailable(_target, seen) {
-    if (seen.report.patroni?.leader == null) return 'nobody leads';
-    return patroniLeadership.heirs(seen, []).length > 0 ? null : 'nobody is there to take over';
+    if (seen.report.patroni?.leader == null) return 'Patroni has no leader';
+    return patroniLeadership.heirs(seen, []).length > 0 ? null : 'there is no failover candidate';
   },
   async preview({ seen }) {
     const leader = seen.report.patroni?.leader ?? null;
     const candidates = patroniLeadership.heirs(seen, []);
-    if (leader === null || candidates.length === 0) return refusedPreview('nobody is there to take over');
+    if (leader === null || candidates.length === 0) return refusedPreview('there is no failover candidate');
     const others = ineligibleReplicas(candidates, seen);
     return previewOf({
       effects: [
-        `${leader} hands over: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
-        ...(others.length === 0 ? [] : [`${list(others)}: not a sync standby, so Patroni would refuse to promote it.`]),
+        `${leader} steps down: writes stop for about 1.5 s, and clients of ${leader} are disconnected.`,
+        ...(others.length === 0 ? [] : [`Patroni promotes only a sync standby, so ${list(others)} cannot be chosen.`]),
       ],
       literal: candidates.map((candidate) => formatPatroniRequest('POST', '/switchover', { leader, candidate })),
       choices: candidates.map((name) => ({ id: name, label: `to ${name} (${roleName(roleOf(name, seen))})` })),
@@ -41,7 +41,7 @@ export const patroniSwitchoverAction: Action = {
     await handOver(running, patroniLeadership, { to: choice });
     if (oldLeader !== null) await waitUntilHealthy(running, memberTarget('patroni', oldLeader, seen), since);
     await untilSettled(running, 'patroni', { before: seen, since, settled: isReplicationRestored });
-    return `${choice} leads instead of ${oldLeader}, which follows it`;
+    return `${choice} is now the leader, and ${oldLeader} is a replica`;
   },
 };
 

@@ -3,11 +3,9 @@ import { StackError } from '../../../base/errors.ts';
 import { memberAt } from '../../../base/members.ts';
 import type { PatroniProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { failure, socketFailure } from '../../kit/failures.ts';
 import { findNameInCluster, parseCluster, parsePatroni } from '../ask/probe.ts';
 import { isSyncRole } from '../rows.ts';
-import { withPatroni } from './rest.ts';
+import { patroniRejectionError, requestWithTimeout, withPatroni } from './rest.ts';
 
 /** Patroni waits up to 2 × max(10, loop_wait) s for the result before it responds (patroni/api.py, poll_failover_result). */
 const requestTimeoutMs = 30_000;
@@ -17,6 +15,7 @@ const lateResultTimeoutMs = 10_000;
 
 type SwitchoverRequest = {
   readonly access: readonly Access[];
+  readonly leader: string;
   /** The candidate's member name. null selects the sync standby or, with asynchronous replication, lets Patroni choose. */
   readonly candidate: string | null;
 };
@@ -25,11 +24,7 @@ type SwitchoverRequest = {
  * Requests a switchover and resolves with Patroni's message when it is done. In synchronous mode Patroni accepts only
  * the sync standby. @throws StackError `rejected`, `unauthorized` or `timeout`, with Patroni's message
  */
-export async function switchOverPatroni({
-  access,
-  leader,
-  candidate,
-}: SwitchoverRequest & { leader: string }): Promise<string> {
+export async function switchOverPatroni({ access, leader, candidate }: SwitchoverRequest): Promise<string> {
   const nodes = await fetchNodeStatuses(access);
   const from = patroniNameOf(nodes, leader);
   const to = candidate === null ? syncStandby(nodes) : patroniNameOf(nodes, candidate);
@@ -40,15 +35,12 @@ export async function switchOverPatroni({
  * Requests a switchover and retries once if Patroni abandons it. That happens when the candidate responds too late to
  * the leader's status check (patroni/ha.py, is_failover_possible).
  */
-export async function switchOverWithRetry(
-  request: SwitchoverRequest & { readonly leader: string },
-  log: (text: string) => void,
-): Promise<string> {
+export async function switchOverWithRetry(request: SwitchoverRequest, log: (text: string) => void): Promise<string> {
   try {
     return await switchOverPatroni(request);
   } catch (error) {
     if (!(error instanceof StackError) || !/HTTP 503, Switchover failed/.test(error.message)) throw error;
-    log('Patroni gave the switchover up: asked once more');
+    log('Patroni abandoned the switchover; retrying');
     return switchOverPatroni(request);
   }
 }
@@ -57,10 +49,7 @@ export async function switchOverWithRetry(
  * Asks Patroni to promote the candidate, even if there is no leader. While a healthy leader could switch over instead,
  * Patroni refuses unless the candidate is equally suitable. @throws StackError like `switchOverPatroni`
  */
-export async function failOverPatroni({
-  access,
-  candidate,
-}: SwitchoverRequest & { candidate: string }): Promise<string> {
+export async function failOverPatroni({ access, candidate }: { access: readonly Access[]; candidate: string }) {
   const nodes = await fetchNodeStatuses(access);
   const leader = nodes.find(({ claim }) => claim !== null && isLeader(claim))?.access.member.name ?? candidate;
   return send(nodes, leader, '/failover', { candidate: patroniNameOf(nodes, candidate) });
@@ -76,11 +65,8 @@ function fetchNodeStatuses(access: readonly Access[]): Promise<readonly PatroniN
       access: memberAccess,
       claim: await withPatroni(memberAccess, async (client) => {
         const signal = AbortSignal.timeout(statusTimeoutMs);
-        const [own, clusterResponse] = await Promise.all([
-          client.get('/patroni', signal),
-          client.get('/cluster', signal),
-        ]);
-        const [claim, cluster] = [parsePatroni(own.body), parseCluster(clusterResponse.body)];
+        const [own, view] = await Promise.all([client.get('/patroni', signal), client.get('/cluster', signal)]);
+        const [claim, cluster] = [parsePatroni(own.body), parseCluster(view.body)];
         return { ...claim, name: claim.name || findNameInCluster(cluster, memberAccess.member), cluster };
       }).catch(() => null),
     })),
@@ -108,20 +94,14 @@ function syncStandby(nodes: readonly PatroniNodeStatus[]): string | null {
 async function send(nodes: readonly PatroniNodeStatus[], leader: string, path: string, body: object): Promise<string> {
   const answering = nodes.filter(({ claim }) => claim !== null);
   const node = answering.find(({ access }) => access.member.name === leader) ?? answering[0];
-  if (node === undefined) throw new StackError('unreachable', 'no Patroni member answers');
-  const subject = subjectOf(node.access.member.name, node.access.endpoint);
+  if (node === undefined) throw new StackError('unreachable.no-member', 'no Patroni member answers');
   const before = leaderIn(nodes);
-  const timeout = AbortSignal.timeout(requestTimeoutMs);
-  const { status, text } = await withPatroni(node.access, (client) => client.postForText(path, body, timeout)).catch(
-    (error: unknown) => {
-      if (timeout.aborted) throw failure('timeout', subject, error);
-      throw socketFailure(subject, error);
-    },
+  const { status, text } = await requestWithTimeout(node.access, requestTimeoutMs, (client, signal) =>
+    client.postForText(path, body, signal),
   );
   if (status === 200) return text.trim();
   if (status === 503 && /unknown/.test(text) && (await waitForLeaderChange(node.access, before))) return text.trim();
-  const detail = text.startsWith('<') ? '' : `, ${text}`; // omit Python's HTML error page for malformed requests
-  throw failure('rejected', subject, undefined, `HTTP ${status}${detail}`);
+  throw patroniRejectionError(node.access, { status, text });
 }
 
 const leaderIn = (nodes: readonly PatroniNodeStatus[]): string | null =>

@@ -35,13 +35,11 @@ export async function setSyncNodeCount(
   const patch = (connection: Access) =>
     changePatroni(connection, { method: 'PATCH', path: '/config', body }, changeTimeoutMs);
   // Patroni answers with the configuration that it has written to the DCS (patroni/api.py, do_PATCH_config).
-  const answer = await tryEachMember(access, patch, { first: leader });
+  const answer = await tryEachMember(access, patch, leader);
   const [, written = null] = new RegExp(`"${syncNodeCount}":\\s*(\\d+)`).exec(answer) ?? [];
   if (written !== (count?.toString() ?? null)) {
-    throw new StackError(
-      'rejected',
-      `Patroni accepted the change, but ${syncNodeCount} is still ${written ?? 'unset'}`,
-    );
+    const message = `Patroni accepted the change, but ${syncNodeCount} is still ${written ?? 'unset'}`;
+    throw new StackError('rejected.setting-not-applied', message);
   }
 }
 
@@ -62,14 +60,14 @@ export async function waitForSyncStandby(
     const role = cluster?.members.find((member) => member.name === name)?.role;
     return isSyncRole(role) ? true : null;
   };
-  await pollUntil(checkIsSync, { everyMs: 200, deadlineMs: syncTimeoutMs, what: `commits wait for ${candidate}` });
+  await pollUntil(checkIsSync, { everyMs: 200, deadlineMs: syncTimeoutMs, what: `${candidate} is a sync standby` });
 }
 
 /** Returns the first successful response. Tries each member twice, because a concurrent change causes HTTP 409. */
 async function tryEachMember<T>(
   access: readonly Access[],
   request: (connection: Access) => Promise<T>,
-  { first = null }: { readonly first?: string | null } = {},
+  first: string | null = null,
 ): Promise<T> {
   let lastError: unknown;
   for (const connection of [...patroniConnections(access, first), ...patroniConnections(access, first)]) {

@@ -19,7 +19,7 @@ const ranges = (prefix: string) => [
   etcdKeyRange(`${prefix}sync`),
 ];
 
-/** Watches Patroni's keys on the etcd members passed to `follow`, until closed. Calls `onTrouble` when a watch dies. */
+/** Watches Patroni's keys on the etcd members passed to `follow`, until closed. Calls `onWatchEnded` when a watch dies. */
 export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void, onWatchEnded: () => void) {
   const watching = new Set<string>();
   /** The first member whose watch reopened after all were down. Its recovery is reported on behalf of all. */
@@ -32,8 +32,8 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
   let isStarted = false;
   let closed = false;
 
-  function emitNote(level: 'info' | 'warning', text: string, subject: string | null = null): void {
-    const event = { source: 'etcd', by: null, subject, level, text } as const;
+  function emitNote(code: `patroni.${string}`, level: 'info' | 'warning', text: string, subject: string | null = null) {
+    const event = { source: 'etcd', by: null, subject, level, code, text } as const;
     emit({ kind: 'note', system: 'patroni', at: performance.now(), source: 'etcd', text, event });
   }
 
@@ -41,18 +41,23 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
     settling.delete(member);
     await keys.isBehind(); // detects a replaced etcd cluster, which resets all state
     const since = brokenSince.get(member);
-    const missed = gap ?? 'nothing was missed';
+    const missed = gap ?? 'no changes were missed';
     const level = gap === null ? 'info' : 'warning';
     gap = null;
     if (since === undefined) return;
     brokenSince.delete(member);
-    const again = "Patroni's keys are watched again";
+    const again = "watch on Patroni's keys restored";
     if (member === firstRecovered) {
       firstRecovered = null;
       // After a total outage, report one recovery instead of one per member.
       brokenSince.clear();
-      emitNote(level, `${again}, after ${formatSeconds(performance.now() - since)}; ${missed}`);
-    } else if (firstRecovered === null) emitNote(level, `${member}: ${again}; ${missed}`, member);
+      emitNote(
+        'patroni.watch-restored',
+        level,
+        `${again} after ${formatSeconds(performance.now() - since)}; ${missed}`,
+      );
+    } else if (firstRecovered === null)
+      emitNote('patroni.watch-restored', level, `${member}: ${again}; ${missed}`, member);
   }
 
   const keys = openPatroniKeys({
@@ -63,10 +68,8 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
       if (brokenAt !== null && watching.size === 0) firstRecovered = member;
       watching.add(member);
       clearTimeout(settling.get(member));
-      settling.set(
-        member,
-        setTimeout(() => void reportRecovery(member), stableAfterMs),
-      );
+      const recoveryTimer = setTimeout(() => void reportRecovery(member), stableAfterMs);
+      settling.set(member, recoveryTimer);
     },
     onEnd(member) {
       clearTimeout(settling.get(member));
@@ -75,13 +78,17 @@ export function maintainPatroniKeyWatches(emit: (push: PushNotification) => void
       onWatchEnded();
     },
     onCompacted(from, to) {
-      gap = `what changed in revisions ${from} to ${to - 1n} may be missing: etcd has compacted them`;
+      gap = `changes may have been missed: etcd has compacted revisions ${from} to ${to - 1n}`;
     },
     onReplaced() {
       watching.clear();
       brokenSince.clear();
       firstRecovered = null;
-      emitNote('warning', 'another etcd holds the keys now: what Patroni wrote meanwhile may be missing');
+      emitNote(
+        'patroni.etcd-replaced',
+        'warning',
+        'the etcd cluster was replaced: Patroni events may have been missed',
+      );
       scheduleCheck(0);
     },
   });

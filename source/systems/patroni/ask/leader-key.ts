@@ -37,11 +37,11 @@ export async function readLeaderLeaseMs(access: readonly Access[]): Promise<numb
     return await Promise.any(
       gateways.map(async (gateway) => {
         const { lease } = await readLeaderKey(gateway, scope, timeoutMs);
-        if (lease === null) throw new StackError('rejected', `${gateway.subject} knows no lease of a leader`);
+        if (lease === null) throw new StackError('rejected.no-lease', `${gateway.subject} has no leader lease`);
         const answer = await gateway.call('/v3/lease/timetolive', { ID: lease }, timeoutMs);
         const seconds = numberOrNull(answer.TTL);
         // etcd omits a zero TTL from the JSON, and reports -1 for an expired lease.
-        if (seconds !== null && seconds < 0) throw new StackError('rejected', `${gateway.subject}: the lease is over`);
+        if (seconds !== null && seconds < 0) throw new StackError('rejected.no-lease', 'the leader lease has expired');
         return 1_000 * (seconds ?? 0);
       }),
     );
@@ -57,19 +57,19 @@ export async function readLeaderLeaseMs(access: readonly Access[]): Promise<numb
 export async function fetchPatroniScope(access: readonly Access[], timeoutMs: number): Promise<string> {
   const members = access.filter(({ member }) => member.system === 'patroni');
   const requests = members.map(async ({ endpoint, tls, member }) => {
-    if (endpoint === null) throw new StackError('unreachable', `no way to ${member.name}`);
+    if (endpoint === null) throw new StackError('unreachable', `${member.name} is unreachable`);
     const client = openJsonClient(endpoint, tls, member.name);
     try {
       const { body } = await client.get('/patroni', AbortSignal.timeout(timeoutMs));
       const scope = textOf(fieldsOf(fieldsOf(body).patroni).scope);
-      if (scope === '') throw new StackError('garbage', `${member.name} tells no scope`);
+      if (scope === '') throw new StackError('garbage', `${member.name} did not report its scope`);
       return scope;
     } finally {
       client.close();
     }
   });
   return Promise.any(requests).catch(() => {
-    throw new StackError('unreachable', 'no Patroni member tells its scope');
+    throw new StackError('unreachable.no-scope', 'no Patroni member reported its scope (cluster name)');
   });
 }
 
@@ -98,7 +98,7 @@ export const etcdClusterIdOf = (answer: Fields): string => textOf(fieldsOf(answe
 
 /**
  * Scans all keys for `/scope/initialize`, which exists even while there is no leader. The scan is paginated, because a
- * shared etcd may hold very many keys. `deadlineMs` applies to each page.
+ * shared etcd may hold very many keys. `timeoutMs` applies to each page.
  */
 async function findPrefix(gateway: EtcdGateway, scope: string, timeoutMs: number): Promise<string> {
   const range = { ...etcdPrefixRange('/'), keys_only: true, limit: '1000' };
@@ -107,7 +107,8 @@ async function findPrefix(gateway: EtcdGateway, scope: string, timeoutMs: number
     const keys = listOf(answer.kvs).map((kv) => textOf(fieldsOf(kv).key));
     const found = keys.map(fromBase64).find((key) => key.endsWith(`/${scope}/initialize`));
     if (found !== undefined) return found.slice(0, -'initialize'.length);
-    if (answer.more !== true) throw new StackError('rejected', `${gateway.subject} has no keys of Patroni's ${scope}`);
+    if (answer.more !== true)
+      throw new StackError('rejected.no-patroni-keys', `${gateway.subject} has no keys for Patroni cluster ${scope}`);
     range.key = Buffer.concat([Buffer.from(keys.at(-1) ?? '', 'base64'), Buffer.of(0)]).toString('base64');
   }
 }

@@ -1,6 +1,7 @@
 import type { Access } from '../../../engine/types.ts';
 import { etcdPrefixRange, fromBase64, openEtcdGateway } from '../../etcd/ask/gateway.ts';
 import { fieldsOf, listOf, textOf } from '../../kit/fields.ts';
+import { parseKeyValue } from './patroni-keys.ts';
 
 const timeoutMs = 500;
 
@@ -40,13 +41,7 @@ export async function readMemberKeys(access: readonly Access[]): Promise<readonl
 const memberKey = /^\/service\/([^/]+)(?:\/(\d+))?\/members\/([^/]+)$/;
 
 function parseMember(text: string): readonly Pick<MemberKey, 'api' | 'postgres'>[] {
-  let parsed: unknown = null;
-  try {
-    parsed = JSON.parse(text);
-  } catch {
-    return []; // another application's key that matches the pattern
-  }
-  const { api_url, conn_url } = fieldsOf(parsed);
+  const { api_url, conn_url } = fieldsOf(parseKeyValue(text));
   const api = URL.parse(textOf(api_url));
   return api === null ? [] : [{ api, postgres: URL.parse(textOf(conn_url)) }];
 }

@@ -3,6 +3,7 @@ import type { PushNotification } from '../../../base/push.ts';
 import { byName, type Member } from '../../../base/topology.ts';
 import { fromBase64 } from '../../etcd/ask/gateway.ts';
 import { type Fields, fieldsOf, isFields, listOf, textOf, timeOrNull } from '../../kit/fields.ts';
+import { maintenanceModeEvent } from '../changes.ts';
 
 /** Which etcd member reported a change and when (monotonic ms). If delivered late, the change happened after `lateSince`. */
 export type KeyChangeOrigin = { readonly at: number; readonly from: string; readonly lateSince?: number };
@@ -25,23 +26,17 @@ export function createPatroniKeyReader(
   let config: unknown = null;
   let historyLength: number | null = null;
 
-  function emitChange(
-    kind: PushNotification['kind'],
-    text: string,
-    origin: KeyChangeOrigin,
-    event: Partial<Event> | null,
-    newLeader?: string,
-  ): void {
+  function emitChange(code: `patroni.${string}`, text: string, origin: KeyChangeOrigin, event: Partial<Event>): void {
     const { at, from, lateSince } = origin;
-    const base = { source: 'patroni', by: from, subject: null, level: 'info', text } as const;
+    const kind = event.mark === 'detected' || event.mark === 'elected' ? event.mark : 'note';
     emit({
       kind,
       system: 'patroni',
       at,
       source: 'etcd',
       text,
-      event: event === null ? null : { ...base, ...event },
-      ...(newLeader === undefined ? {} : { leader: newLeader }),
+      event: { source: 'patroni', by: from, subject: null, level: 'info', code, text, ...event },
+      ...(kind === 'elected' && event.subject != null ? { leader: event.subject } : {}),
       ...(lateSince === undefined ? {} : { lateSince }),
     });
   }
@@ -51,7 +46,7 @@ export function createPatroniKeyReader(
     if (value === null) {
       const formerLeader = nameOf(holder ?? '');
       holder = null;
-      emitChange('detected', `leader key gone: ${formerLeader} no longer leads`, origin, {
+      emitChange('patroni.leader-lost', `${formerLeader} lost the leader key`, origin, {
         subject: formerLeader,
         level: 'bad',
         mark: 'detected',
@@ -63,51 +58,43 @@ export function createPatroniKeyReader(
     const text = `${name} holds the leader key${value === lastLeader ? ' again' : ''}`;
     holder = value;
     lastLeader = value;
-    emitChange(
-      'elected',
-      text,
-      origin,
-      { subject: name, mark: 'elected', fact: { topic: 'patroni.leader', value: name } },
-      name,
-    );
+    const fact = { topic: 'patroni.leader', value: name };
+    emitChange('patroni.leader-changed', text, origin, { subject: name, mark: 'elected', fact });
   }
 
   function onSyncKey(value: string, origin: KeyChangeOrigin): void {
-    const standby = textOf(fieldsOf(tryParseJson(value)).sync_standby);
+    const standby = textOf(fieldsOf(parseKeyValue(value)).sync_standby);
     if (standby === sync) return;
     const before = namesOf(sync ?? '', nameOf).join(', ');
     sync = standby;
     const names = namesOf(standby, nameOf);
-    const nameList = names.join(', ');
-    emitChange(
-      'note',
-      names.length === 0 ? 'no standby is synchronous now' : `${namesWithVerb(names)} now the sync standby`,
-      origin,
-      {
-        level: nameList === '' ? 'warning' : 'info',
-        text: nameList === '' ? 'no sync standby' : `sync standby ${before === '' ? '' : `${before} → `}${nameList}`,
-        fact: { topic: 'patroni.sync', value: nameList === '' ? null : nameList },
-      },
-    );
+    const fact = { topic: 'patroni.sync', value: names.join(', ') || null };
+    if (fact.value === null)
+      emitChange('patroni.sync-standby-lost', 'no sync standby', origin, { level: 'warning', fact });
+    else {
+      const summary = `${names.join(' and ')} ${names.length === 1 ? 'is now the sync standby' : 'are now sync standbys'}`;
+      const text = `sync standby ${before === '' ? '' : `${before} → `}${fact.value}`;
+      emitChange('patroni.sync-standby-changed', summary, origin, { text, fact });
+    }
   }
 
   function onFailoverKey(value: string, origin: KeyChangeOrigin): void {
-    const { leader: from, member: to } = fieldsOf(tryParseJson(value));
+    const { leader: from, member: to } = fieldsOf(parseKeyValue(value));
     if (textOf(from) === '' && textOf(to) === '') return; // the request was withdrawn
     const newLeader = textOf(to) === '' ? 'any member' : nameOf(textOf(to));
-    const text = `asked for a new leader: ${newLeader}${textOf(from) === '' ? '' : ` instead of ${nameOf(textOf(from))}`}`;
+    const text = `leader change requested${textOf(from) === '' ? '' : ` from ${nameOf(textOf(from))}`} to ${newLeader}`;
     // The key does not record who requested the failover.
-    emitChange('note', text, origin, { by: null, mark: 'cause' });
+    emitChange('patroni.switchover-requested', text, origin, { by: null, mark: 'cause' });
   }
 
   function onHistoryKey(value: string, origin: KeyChangeOrigin): void {
-    const entries = listOf(tryParseJson(value)).map(listOf);
+    const entries = listOf(parseKeyValue(value)).map(listOf);
     const before = historyLength;
     historyLength = entries.length;
     for (const [timeline, , , time, next] of before === null ? entries.slice(-1) : entries.slice(before)) {
       if (typeof timeline !== 'number') continue;
       const at = timeOrNull(time);
-      emitChange('note', `timeline ${timeline} → ${timeline + 1}`, origin, {
+      emitChange('patroni.timeline-changed', `timeline ${timeline} → ${timeline + 1}`, origin, {
         subject: textOf(next) === '' ? null : nameOf(textOf(next)),
         fact: { topic: 'patroni.timeline', value: `${timeline + 1}` },
         ...(at === null ? {} : { at }),
@@ -117,18 +104,16 @@ export function createPatroniKeyReader(
 
   function onConfigKey(value: string, origin: KeyChangeOrigin): void {
     const before = config;
-    config = tryParseJson(value);
+    config = parseKeyValue(value);
     const [wasPaused, isPaused] = [fieldsOf(before).pause === true, fieldsOf(config).pause === true];
     if (wasPaused !== isPaused) {
-      const text = isPaused ? 'paused: no automatic failover' : 'resumed';
-      const level = isPaused ? 'warning' : 'good';
-      emitChange('note', text, origin, { level, fact: { topic: 'patroni.paused', value: isPaused ? 'yes' : 'no' } });
+      const { code, text, ...event } = maintenanceModeEvent(isPaused);
+      emitChange(code, text, origin, event);
     }
     const changed = changedPaths(before, config).filter((name) => name !== 'pause');
     // Report only the names, because values may contain secrets.
-    if (before !== null && changed.length > 0) {
-      emitChange('note', `configuration changed: ${changed.join(', ')}`, origin, { by: null });
-    }
+    if (before !== null && changed.length > 0)
+      emitChange('patroni.config-changed', `configuration changed: ${changed.join(', ')}`, origin, { by: null });
   }
 
   const readers: Readonly<Record<string, (value: string, origin: KeyChangeOrigin) => void>> = {
@@ -155,9 +140,9 @@ export function createPatroniKeyReader(
       for (const kv of kvs) {
         const key = fromBase64(kv.key).slice(prefix.length);
         const value = fromBase64(kv.value);
-        if (key === 'sync') sync = textOf(fieldsOf(tryParseJson(value)).sync_standby);
-        if (key === 'history') historyLength = listOf(tryParseJson(value)).length;
-        if (key === 'config') config = tryParseJson(value);
+        if (key === 'sync') sync = textOf(fieldsOf(parseKeyValue(value)).sync_standby);
+        if (key === 'history') historyLength = listOf(parseKeyValue(value)).length;
+        if (key === 'config') config = parseKeyValue(value);
       }
     },
   };
@@ -172,9 +157,6 @@ const namesOf = (names: string, nameOf: (name: string) => string): readonly stri
         .toSorted(byName)
         .map(({ name }) => name);
 
-const namesWithVerb = (names: readonly string[]): string =>
-  `${names.join(' and ')} ${names.length === 1 ? 'is' : 'are'}`;
-
 /** Returns the dotted paths of the leaf values that differ. */
 function changedPaths(a: unknown, b: unknown, path = ''): readonly string[] {
   if (!isFields(a) || !isFields(b)) return JSON.stringify(a) === JSON.stringify(b) || path === '' ? [] : [path];
@@ -182,7 +164,8 @@ function changedPaths(a: unknown, b: unknown, path = ''): readonly string[] {
   return names.flatMap((name) => changedPaths(a[name], b[name], path === '' ? name : `${path}.${name}`));
 }
 
-function tryParseJson(text: string): unknown {
+/** Parses the JSON value of an etcd key. Returns null if the key is missing or was not written by Patroni. */
+export function parseKeyValue(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -62,12 +62,12 @@ export async function findSessionBlockers(
     if (answer === null) return null;
     const { sessions, ms, by } = answer;
     if (numberOf(ms) >= lockWaitThresholdMs)
-      held.locks = { sessions: numberOf(sessions), ms: numberOf(ms), by: isFields(by) ? holderOf(by) : null };
+      held.locks = { sessions: numberOf(sessions), ms: numberOf(ms), by: isFields(by) ? blockingSessionOf(by) : null };
   }
   if (numberOf(row.oldest_ms) >= oldTransactionThresholdMs) {
     const answer = await queryRow(oldestTransactionQuery);
     if (answer === null) return null;
-    if (answer.pid !== undefined) held.old = holderOf(answer);
+    if (answer.pid !== undefined) held.old = blockingSessionOf(answer);
   }
   const usable = usableConnectionsOf(row);
   const unconfirmed = numberOf(row.unconfirmed_ms) >= syncWaitThresholdMs;
@@ -82,10 +82,8 @@ export async function findSessionBlockers(
     if (used >= usable) held.full = true;
     if (used >= nearlyFullRatio * usable) {
       const by = listOf(answer.by).filter(isFields);
-      held.crowded = {
-        of: usable,
-        by: by.map((one) => ({ ...callerOf(one), connections: numberOf(one.connections) })),
-      };
+      const clients = by.map((one) => ({ ...callerOf(one), connections: numberOf(one.connections) }));
+      held.crowded = { of: usable, by: clients };
     }
   }
   return held;
@@ -109,7 +107,7 @@ const callerOf = ({ application, address }: Fields): PostgresCaller => ({
   ...(typeof address === 'string' ? { address } : {}),
 });
 
-const holderOf = (by: Fields): BlockingSession => ({
+const blockingSessionOf = (by: Fields): BlockingSession => ({
   ...callerOf(by),
   pid: numberOf(by.pid),
   state: textOf(by.state),

@@ -8,14 +8,13 @@ import type { ProbeConnection } from '../../kit/connection.ts';
 import { codeOf, failure, messageOf, missingPasswordError } from '../../kit/failures.ts';
 import { openPostgresSocket } from './postgres-socket.ts';
 
+type Statement = string | { readonly name: string; readonly text: string };
+
 export type PostgresClient = ProbeConnection & {
   /** Connects on the first call. */
   ready(): Promise<unknown>;
   /** Runs one statement. A named statement is prepared only once. Rejects with pg's error, whose `code` is the SQLSTATE. */
-  query<Row>(
-    statement: string | { readonly name: string; readonly text: string },
-    values?: readonly string[],
-  ): Promise<readonly Row[]>;
+  query<Row>(statement: Statement, values?: readonly string[]): Promise<readonly Row[]>;
   /** Subscribes to the server's notices of severity WARNING or higher. */
   onWarning(listener: (text: string) => void): void;
   /** Calls the listener when the server or the network closes the connection. */
@@ -66,10 +65,7 @@ export function openPostgresClient(endpoint: Endpoint, login: PostgresLogin): Po
   const ready = () => (connected ??= openWithFallback(mode === 'disable' || mode === 'allow' ? false : certificate));
   return {
     ready,
-    async query<Row>(
-      statement: string | { readonly name: string; readonly text: string },
-      values: readonly string[] = [],
-    ) {
+    async query<Row>(statement: Statement, values: readonly string[] = []) {
       const config =
         typeof statement === 'string' ? { text: statement } : pooled ? { text: statement.text } : statement;
       const { rows } = await (await ready()).query({ ...config, values: [...values] });

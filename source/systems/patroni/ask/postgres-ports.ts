@@ -31,10 +31,8 @@ export async function withPostgresPorts(found: Discovered): Promise<Discovered> 
   const access = found.access.map((one) => {
     if (!sharing.includes(one) || one.postgres?.endpoint == null) return one;
     const port = knownPorts.get(keyOf(one));
-    return {
-      ...one,
-      postgres: { ...one.postgres, endpoint: port === undefined ? null : { ...one.postgres.endpoint, port } },
-    };
+    const endpoint = port === undefined ? null : { ...one.postgres.endpoint, port };
+    return { ...one, postgres: { ...one.postgres, endpoint } };
   });
   return { ...found, access, ...(sharing.some(isUnknown) ? { againMs: retryMs } : {}) };
 }

@@ -98,9 +98,8 @@ export function parsePostgres(
   const fields = fieldsOf(row);
   const connections = numberOrNull(fields.connections) ?? 0;
   const transactions = numberOrNull(fields.transactions);
-  if (typeof fields.in_recovery !== 'boolean' || transactions === null) {
-    throw failure('garbage', subject, undefined, 'an answer without the columns asked for');
-  }
+  if (typeof fields.in_recovery !== 'boolean' || transactions === null)
+    throw failure('garbage', subject, undefined, 'the result lacks the requested columns');
   return {
     counters: { transactions, sessionMs: numberOrNull(fields.session_ms), connections },
     value: {
@@ -148,18 +147,13 @@ function atLeastZero(value: unknown): number | null {
 }
 
 /** The cumulative statistics counters and the current number of sessions. */
-type Counters = {
-  readonly transactions: number;
-  readonly sessionMs: number | null;
-  readonly connections: number;
-};
+type Counters = { readonly transactions: number; readonly sessionMs: number | null; readonly connections: number };
 type TransactionRateState = Counters & {
   readonly at: number | null;
   readonly own: number;
   readonly perSecond: number | null;
 };
 
-/** The initial state, before the first sample. */
 export const initialRateState: TransactionRateState = {
   at: null,
   transactions: 0,
@@ -190,9 +184,8 @@ export function updateTransactionRate(
 ): TransactionRateState {
   const { transactions } = counters;
   const own = before.own + 1;
-  if (before.at === null || transactions < before.transactions) {
+  if (before.at === null || transactions < before.transactions)
     return { ...counters, at: now, own: 1, perSecond: null };
-  }
   if (now - before.at < minSampleIntervalMs) return { ...before, own };
   const increase = transactions - before.transactions;
   const ours = Math.min(increase, own);

@@ -11,7 +11,7 @@ const sslRequest = Buffer.from([0, 0, 0, 8, 4, 210, 22, 47]);
 
 /**
  * Connects to Postgres or a pooler, using TLS if the server offers it and failing if sslmode requires it but it is not
- * offered. `hold` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
+ * offered. `onSocket` receives each new socket. `tls` is false (plaintext), true (try TLS) or a client certificate.
  */
 export async function openPostgresSocket(
   endpoint: Endpoint,
@@ -26,12 +26,11 @@ export async function openPostgresSocket(
   socket.write(sslRequest);
   const answer = await firstByte(socket);
   if (answer === 'N' && requiresTls(ssl?.mode)) {
-    throw Object.assign(new Error(`the server does not offer TLS, which sslmode ${ssl?.mode} requires`), {
-      code: tlsNotOffered,
-    });
+    const error = new Error(`the server does not offer TLS, which sslmode ${ssl?.mode} requires`);
+    throw Object.assign(error, { code: tlsNotOffered });
   }
   if (answer === 'N') return socket;
-  if (answer !== 'S') throw new Error('an answer that is not of PostgreSQL');
+  if (answer !== 'S') throw new Error('not the PostgreSQL protocol');
   const secured = connectTls({ socket, ...tlsOptions(tls, endpoint) });
   onSocket(secured);
   await once(secured, 'secureConnect');

@@ -25,7 +25,7 @@ const sizeBackoffMs = 600_000;
 export function openPostgresProbe(access: Access, deadlineMs: number): Probe<PostgresProbeResult> {
   const login = access.postgres ?? noPostgres;
   const { endpoint } = login;
-  const subject = subjectOf(`Postgres of ${access.member.name}`, endpoint);
+  const subject = subjectOf(`Postgres on ${access.member.name}`, endpoint);
   let size: number | null = null;
   let nextSizeAt = 0;
 
@@ -50,14 +50,11 @@ export function openPostgresProbe(access: Access, deadlineMs: number): Probe<Pos
         // Discard the connection, because the timed-out query would block the next one.
         if (answer === null) session.spent = true;
       }
-      const held = await findSessionBlockers(
-        session,
-        row as PostgresRow,
-        0.8 * deadlineMs - (performance.now() - startedAt),
-      );
+      const remainingMs = 0.8 * deadlineMs - (performance.now() - startedAt);
+      const held = await findSessionBlockers(session, row as PostgresRow, remainingMs);
       if (held === null) session.spent = true;
-      const holds = held === null || Object.keys(held).length === 0 ? {} : { held };
-      return { ...status.value, ...holds, tps: session.counted.perSecond, sizeBytes: size };
+      const blockers = held === null || Object.keys(held).length === 0 ? {} : { held };
+      return { ...status.value, ...blockers, tps: session.counted.perSecond, sizeBytes: size };
     },
     explain: (error) => classifyPostgresError(error, subject),
   });

@@ -95,9 +95,8 @@ export function openPatroniProbe(access: Access, deadlineMs: number): Probe<Patr
 export function parsePatroni(body: unknown, subject = 'patroni'): PatroniProbeResult {
   const own = fieldsOf(body);
   const patroni = fieldsOf(own.patroni);
-  if (typeof own.state !== 'string' || typeof patroni.version !== 'string') {
-    throw failure('garbage', subject, undefined, 'JSON, but not of Patroni');
-  }
+  if (typeof own.state !== 'string' || typeof patroni.version !== 'string')
+    throw failure('garbage', subject, undefined, 'the JSON is not a Patroni status');
   const xlog = fieldsOf(own.xlog);
   const lastSeen = numberOrNull(own.dcs_last_seen);
   return {

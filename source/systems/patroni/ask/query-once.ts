@@ -3,23 +3,21 @@ import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import { failure, socketFailure } from '../../kit/failures.ts';
+import type { PostgresClient } from './postgres-client.ts';
 
-const timeoutMs = 3_000;
-
-/** Runs one statement on a member's Postgres over a new connection, then closes it. @throws StackError */
-export async function queryPostgresOnce(
+/** Connects to a member's Postgres, passes the client to `use`, and closes it afterwards. @throws StackError */
+export async function withPostgresClient<T>(
   { member, postgres }: Access,
-  text: string,
-  values: readonly string[],
-): Promise<readonly Record<string, unknown>[]> {
-  const endpoint = postgres?.endpoint ?? null;
-  const subject = `Postgres of ${subjectOf(member.name, endpoint)}`;
-  if (postgres === null || endpoint === null) throw failure('unreachable', subject);
+  timeoutMs: number,
+  use: (client: PostgresClient) => Promise<T>,
+): Promise<T> {
+  const subject = subjectOf(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
+  if (!postgres?.endpoint)
+    throw failure('unreachable', subject, undefined, 'it has no published port and no reachable address');
   const { classifyPostgresError, openPostgresClient } = await import('./postgres-client.ts');
-  const client = openPostgresClient(endpoint, postgres);
+  const client = openPostgresClient(postgres.endpoint, postgres);
   try {
-    const answer = client.ready().then(() => client.query<Record<string, unknown>>(text, values));
-    return await withMemberTimeout(answer, timeoutMs, subject);
+    return await withMemberTimeout(use(client), timeoutMs, subject);
   } catch (error) {
     if (error instanceof StackError) throw error;
     throw classifyPostgresError(error, subject) ?? socketFailure(subject, error);
@@ -27,3 +25,6 @@ export async function queryPostgresOnce(
     client.close();
   }
 }
+
+export const queryPostgresOnce = (access: Access, text: string, values: readonly string[]) =>
+  withPostgresClient(access, 3_000, (client) => client.query<Record<string, unknown>>(text, values));

@@ -36,11 +36,9 @@ const timingsOf = ({ ttl, loop_wait, retry_timeout }: Fields): Timings => [
 
 /** Corrects inconsistent timings as Patroni does (patroni/config.py, _validate_and_adjust_timeouts). */
 function adjustTimings(configured: Timings): Timings {
-  const [ttl, loopWait, retryTimeout] = [
-    Math.max(configured[0], 20),
-    Math.max(configured[1], 1),
-    Math.max(configured[2], 3),
-  ];
+  const ttl = Math.max(configured[0], 20);
+  const loopWait = Math.max(configured[1], 1);
+  const retryTimeout = Math.max(configured[2], 3);
   if (1 + 2 * retryTimeout > ttl) return [ttl, 1, Math.floor((ttl - 1) / 2)];
   return [ttl, Math.min(loopWait, ttl - 2 * retryTimeout), retryTimeout];
 }

@@ -24,7 +24,7 @@ export async function watchLeaderKey(
   emit: (push: PushNotification) => void,
 ): Promise<LeaderKeyWatch> {
   const reportNotWatched = (reason: string): void => {
-    const text = `Patroni's leader key is not watched: ${reason}`;
+    const text = `cannot watch Patroni's leader key: ${reason}`;
     emit({ kind: 'note', system: 'patroni', at: performance.now(), source: 'paws-top', text, event: null });
   };
   const opened = Promise.withResolvers<true>();
@@ -42,10 +42,10 @@ export async function watchLeaderKey(
     const hasOpened = await Promise.race([opened.promise, timeout]);
     cancelTimeout.abort();
     timeout.catch(() => undefined);
-    if (!hasOpened) reportNotWatched('no etcd member lets it be');
+    if (!hasOpened) reportNotWatched(`no etcd member accepted the watch within ${openTimeoutMs / 1_000} s`);
   } catch (error) {
     const reason = error instanceof AggregateError ? error.errors[0] : error;
-    reportNotWatched(messageOf(reason ?? 'no etcd member is known'));
+    reportNotWatched(messageOf(reason ?? 'no etcd member was found'));
   }
   return watch;
 }
@@ -120,8 +120,7 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
   /** Discards all state about the old etcd cluster after it has been replaced. */
   function startOver(): void {
     if (known === null) return;
-    const before = [...open.keys()];
-    for (const name of before) closeMember(name);
+    for (const name of [...open.keys()]) closeMember(name);
     known = null;
     options.onReplaced?.();
     follow(access);
@@ -185,9 +184,8 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
     },
     known: () => known !== null,
     /**
-     * Whether a key has a change that no watch delivered; null if no member answers. A revision lower than one already
-     * seen means that etcd was replaced, and resets the state. (A cluster recreated with the same members keeps its
-     * id.)
+     * Whether a key has a change that no watch delivered; null if no member answers. A revision lower than an earlier one
+     * means that etcd was replaced, and resets the state. (A cluster recreated with the same members keeps its id.)
      */
     async isBehind(): Promise<boolean | null> {
       const requests = [...open.values()].map(async ({ gateway }) => {
@@ -195,7 +193,7 @@ export function openPatroniKeys(options: PatroniKeysOptions) {
           const { through } = range;
           const after = { min_mod_revision: (through + 1n).toString(), keys_only: true, limit: '1' };
           const answer = await gateway.call('/v3/kv/range', { ...rangeOf(range), ...after }, openTimeoutMs);
-          if (isOtherCluster(answer)) throw new Error('another etcd');
+          if (isOtherCluster(answer)) throw new Error('the member belongs to another etcd cluster');
           if (revisionOf(answer) < through) return 'replaced';
           if (listOf(answer.kvs).length > 0) return true;
         }

@@ -18,8 +18,8 @@ async function fetchStatement(access: Access, { id, statement }: Session) {
   const { text = '', partial = false } = statement ?? {};
   const [row] = await queryPostgresOnce(access, fullStatementQuery, [id, text, String(partial)]);
   const fullText = textOf(row?.statement);
-  if (row?.cut === true) return { text: fullText, cut: 'PostgreSQL keeps no more of it (track_activity_query_size)' };
-  return { text: fullText, cut: partial && fullText === text ? 'the session has gone on, and the rest with it' : null };
+  if (row?.cut === true) return { text: fullText, cut: 'PostgreSQL truncated the query (track_activity_query_size)' };
+  return { text: fullText, cut: partial && fullText === text ? 'the full query is no longer available' : null };
 }
 
 export async function fetchFullQuery(access: Access, session: Session): Promise<string> {
@@ -38,10 +38,11 @@ const sessionLimitsSql = `select set_config('lock_timeout', '300', true), set_co
  */
 export async function explainSessionQuery(access: Access, session: Session): Promise<string> {
   const { text, cut } = await fetchStatement(access, session);
-  if (cut !== null) throw new StackError('rejected', cut);
-  if (!plannable.test(text)) throw new StackError('rejected', 'only what reads or changes rows has a plan');
+  if (cut !== null) throw new StackError('rejected.truncated-query', cut);
+  if (!plannable.test(text))
+    throw new StackError('rejected.no-plan', 'only queries that read or write rows have a plan');
   const { postgres, member } = access;
-  const subject = subjectOf(`Postgres of ${member.name}`, null);
+  const subject = subjectOf(`Postgres on ${member.name}`, null);
   if (postgres === null) throw failure('unreachable', subject);
   const probe = createPersistentProbe({
     subject,
@@ -63,7 +64,7 @@ export async function explainSessionQuery(access: Access, session: Session): Pro
     explain(error) {
       if (error instanceof Error) error.message = redactSqlError(error.message, text);
       return codeOf(error) === '55P03'
-        ? new StackError('rejected', 'to plan it would wait for a lock, too')
+        ? new StackError('rejected.locked', 'cannot explain the query: EXPLAIN is blocked by a lock too')
         : classifyPostgresError(error, subject);
     },
   });

@@ -47,7 +47,7 @@ where backend_type in ('client backend', 'autovacuum worker') and application_na
 export function openSessionsProbe(access: Access, deadlineMs: number): Probe<readonly Session[]> {
   const { postgres } = access;
   const endpoint = postgres?.endpoint ?? null;
-  const subject = subjectOf(`Postgres of ${access.member.name}`, endpoint);
+  const subject = subjectOf(`Postgres on ${access.member.name}`, endpoint);
   const login = postgres ?? { credentials: { username: null, password: null }, database: 'postgres' };
   const toSessions = createSessionMapper();
   return createPersistentProbe({

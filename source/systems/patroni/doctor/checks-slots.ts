@@ -15,9 +15,9 @@ export const patroniSlotChecks: readonly Check[] = [
   {
     id: 'patroni.slots',
     area: 'patroni',
-    what: 'no replication slot holds WAL for nobody',
-    why: 'WAL that is kept for a slot which nobody reads fills the disk; beyond max_slot_wal_keep_size it is dropped, and whoever comes then has to begin anew.',
-    mend: 'Start whoever reads from the slot, or drop it.',
+    what: 'no unused replication slot retains WAL',
+    why: 'WAL retained for an unused slot fills the disk; beyond max_slot_wal_keep_size it is removed, and the consumer must be synchronised from scratch.',
+    mend: 'Start the consumer of the slot, or drop the slot.',
     source: 'postgresql.org/docs/current/view-pg-replication-slots.html (wal_status); max_slot_wal_keep_size',
     find: findSlotsRetainingWal,
   },
@@ -67,40 +67,30 @@ function slotProblemsOf(
 ): readonly CheckProblem[] {
   const how = 'select * from pg_replication_slots';
   const { name, walStatus } = slot;
-  const mend =
-    owner === null ? dropSlotAdvice(name, config) : `Start ${owner}; should it no longer stream then, reinitialise it.`;
+  const mend = owner === null ? dropSlotAdvice(name, config) : `Start ${owner}; reinitialise it if it does not stream.`;
   if (walStatus === 'lost' || walStatus === 'unreserved') {
-    const text = `it drops, or has dropped, WAL that the slot ${name} still needs`;
-    const resyncFix = owner === null ? `Whoever reads from it has to begin anew, with a new snapshot. ${mend}` : mend;
+    const text = `WAL that slot ${name} still needs has been or is about to be removed`;
+    const resyncFix = owner === null ? `Its consumer must start over from a new snapshot. ${mend}` : mend;
     return [{ level: 'bad', subject: member, text, how, mend: resyncFix }];
   }
   const others = (postgres?.slots ?? []).flatMap(({ active, heldBytes }) => (active ? [heldBytes ?? 0] : []));
   const limit = postgres?.slotLimitBytes ?? null;
-  const threshold = Math.min(
-    owner === null ? abandonedSlotBytes : memberSlotBytes,
-    (limit ?? Number.POSITIVE_INFINITY) / 2,
-  );
+  const defaultThreshold = owner === null ? abandonedSlotBytes : memberSlotBytes;
+  const threshold = Math.min(defaultThreshold, (limit ?? Number.POSITIVE_INFINITY) / 2);
   const bytesHeld = slot.heldBytes ?? 0;
   if (slot.active || bytesHeld <= Math.max(threshold, ...others)) return [];
   const now = seen?.snapshot.at ?? null;
   const since = slot.since === null || now === null ? '' : ` for ${duration(Math.max(0, now - slot.since))}`;
   const consumer =
-    owner === null ? `the slot ${name}, from which nobody has read${since}` : `${owner}, which has been away${since}`;
-  const limitNote = limit === null ? 'there is no limit but the disk' : `from ${bytes(limit)} on it is dropped`;
-  return [
-    {
-      level: 'warning',
-      subject: member,
-      text: `it keeps ${bytes(bytesHeld)} of WAL for ${consumer}; ${limitNote}`,
-      how,
-      mend,
-    },
-  ];
+    owner === null ? `slot ${name}, which has been unused${since}` : `${owner}, which has been disconnected${since}`;
+  const limitNote = limit === null ? 'only the disk size limits it' : `the limit is ${bytes(limit)}`;
+  const text = `${bytes(bytesHeld)} of WAL is retained for ${consumer}; ${limitNote}`;
+  return [{ level: 'warning', subject: member, text, how, mend }];
 }
 
 /** Explains how to drop a slot. Patroni recreates a permanent slot within one cycle unless it is removed from the config. */
 function dropSlotAdvice(name: string, config: PatroniFacts['config']): string {
   return name in fieldsOf(config?.slots)
-    ? `If nobody is to read from it again, take it out of Patroni's settings, which drops it:\npatronictl edit-config --set slots.${name}=null`
-    : `If nobody is to read from it again, drop it at the leader:\nselect pg_drop_replication_slot('${name}')`;
+    ? `If the slot is no longer needed, drop it by removing it from Patroni's configuration:\npatronictl edit-config --set slots.${name}=null`
+    : `If the slot is no longer needed, drop it on the leader:\nselect pg_drop_replication_slot('${name}')`;
 }

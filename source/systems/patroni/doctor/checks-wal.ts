@@ -4,24 +4,23 @@ import { probeResultsOf } from '../../kit/facts-state.ts';
 import { isOlderVersion } from '../../kit/version.ts';
 import type { PatroniFacts } from './examined.ts';
 
-/** Checks the write-ahead log for diverged timelines and for failing archiving. */
 export const patroniWalChecks: readonly Check[] = [
   {
     id: 'patroni.timeline',
     area: 'patroni',
     what: 'all members are on one timeline',
-    why: 'A replica that went another way than the leader gets none of its writes, and cannot take over.',
-    mend: 'patronictl reinit CLUSTER MEMBER (the action "reinitialise") copies it anew from the leader.',
+    why: 'A replica that has diverged from the leader receives no more writes and cannot take over.',
+    mend: 'Rebuild the replica with the action "Reinitialise", or with patronictl reinit CLUSTER MEMBER.',
     source:
       'https://patroni.readthedocs.io/en/latest/rest_api.html (timeline); postgresql.org/docs/current/app-pgrewind.html',
-    find: (facts) => findDivergedTimelines(facts),
+    find: findDivergedTimelines,
   },
   {
     id: 'patroni.archive',
     area: 'patroni',
     what: 'WAL is archived',
-    why: 'Segments that cannot be archived are kept until the disk is full, and a leader that stops waits for them.',
-    mend: 'Read the log of the leader for what archive_command says, and mend or remove that.',
+    why: 'Segments that cannot be archived are kept until the disk is full, and they delay a shutdown of the leader.',
+    mend: 'Find the error of archive_command in the log of the leader, then fix or remove the command.',
     source:
       'postgresql.org/docs/current/monitoring-stats.html (pg_stat_archiver); https://github.com/patroni/patroni/issues/1905',
     find: ({ patroni }) => patroni.flatMap(findArchiveFailure),
@@ -47,15 +46,14 @@ function findDivergedTimelines(facts: DoctorFacts): readonly CheckProblem[] {
     .filter((member) => member.timeline !== timeline)
     .map((member) => {
       const state = probeResultsOf(facts, 'patroni').find((one) => one.member === member.member)?.claim.state;
-      const text =
-        `it is on timeline ${member.timeline}, ${leader.member} leads on ${timeline}` +
-        (state === undefined ? '' : ` (it says: ${state})`);
+      const stateNote = state === undefined ? '' : ` (state: ${state})`;
+      const text = `the replica is on timeline ${member.timeline}${stateNote}, but the leader ${leader.member} is on ${timeline}`;
       return { level: 'bad' as const, subject: member.member, text, how: 'GET /patroni: timeline' };
     });
 }
 
 function findArchiveFailure({ member, postgres }: PatroniFacts): readonly CheckProblem[] {
   if (postgres?.archiveFailing !== true) return [];
-  const text = 'its last WAL segment could not be archived';
+  const text = 'the last WAL segment could not be archived';
   return [{ level: 'bad', subject: member, text, how: 'select * from pg_stat_archiver' }];
 }

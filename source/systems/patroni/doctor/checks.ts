@@ -14,8 +14,8 @@ export const patroniChecks: readonly Check[] = [
   {
     id: 'patroni.ttl-rule',
     area: 'patroni',
-    what: 'the timings leave a leader time to keep its key',
-    why: 'A leader that has to ask etcd a second time would lose its key meanwhile, and demote itself without need.',
+    what: 'ttl gives the leader enough time to renew its key',
+    why: 'If the leader has to retry an etcd request, its key expires in the meantime and it is demoted unnecessarily.',
     mend: 'Raise ttl, or lower retry_timeout, until loop_wait + 2 × retry_timeout ≤ ttl: patronictl edit-config --set ttl=…',
     source: `${docs}/dynamic_configuration.html (loop_wait + 2 * retry_timeout <= ttl)`,
     find: (facts) => checkSettings(facts, checkTtlRule),
@@ -23,8 +23,8 @@ export const patroniChecks: readonly Check[] = [
   {
     id: 'patroni.async',
     area: 'patroni',
-    what: 'no acknowledged write is lost with the leader',
-    why: 'Without synchronous mode a replica that lacks the newest writes may be promoted, and those are gone for good.',
+    what: 'a failover loses no acknowledged writes',
+    why: 'Without synchronous mode, a replica that lacks the newest writes may be promoted, and those writes are lost.',
     mend: 'patronictl edit-config --set synchronous_mode=true',
     source: `${docs}/replication_modes.html (asynchronous mode durability)`,
     find: (facts) => (memberCountOf(facts, 'patroni') < 2 ? [] : checkSettings(facts, checkAsyncReplication)),
@@ -33,7 +33,7 @@ export const patroniChecks: readonly Check[] = [
     id: 'patroni.synchronous-commit',
     area: 'patroni',
     what: 'commits wait for the sync standby',
-    why: 'A commit that waits for nobody is acknowledged before the standby has it, whatever Patroni is set to.',
+    why: 'Otherwise a commit is acknowledged before the standby has it, even if Patroni is in synchronous mode.',
     mend: 'patronictl edit-config --pg synchronous_commit=on',
     source: `${docs}/replication_modes.html (synchronous_commit)`,
     find: (facts) => checkSettings(facts, (settings) => checkSynchronousCommit(settings, facts.patroni)),
@@ -42,7 +42,7 @@ export const patroniChecks: readonly Check[] = [
     id: 'patroni.rewind',
     area: 'patroni',
     what: 'a former leader can be turned back into a replica',
-    why: 'After a failover the old leader often has writes that nobody else has; without pg_rewind it stays out until it is copied anew.',
+    why: 'After a failover the old leader often has writes that no other member has; without pg_rewind it cannot rejoin until it is reinitialised.',
     mend: 'patronictl edit-config --set postgresql.use_pg_rewind=true',
     source: `${docs}/dynamic_configuration.html (use_pg_rewind); postgresql.org/docs/current/app-pgrewind.html`,
     find: ({ patroni }) => [...checkRewindEnabled(patroni), ...patroni.flatMap(checkRewindPrerequisites)],
@@ -50,18 +50,18 @@ export const patroniChecks: readonly Check[] = [
   {
     id: 'patroni.checksums',
     area: 'patroni',
-    what: 'damaged pages are noticed',
-    why: 'Without checksums a page that the disk has damaged is served, and copied to the replicas, as if it were right.',
-    mend: 'Stop the member, run pg_checksums --enable on its data, start it; each in turn, the leader last.',
+    what: 'data checksums detect corrupt pages',
+    why: 'Without checksums, a page that is corrupted on disk is served to clients and copied to replicas unnoticed.',
+    mend: 'For one member at a time, the leader last: stop it, run pg_checksums --enable on its data, and start it.',
     source: 'postgresql.org/docs/current/checksums.html',
     find: ({ patroni }) => patroni.flatMap(checkDataChecksums),
   },
   {
     id: 'patroni.pending-restart',
     area: 'patroni',
-    what: 'settings are at work',
-    why: 'A setting that waits for a restart comes into force at the next failover, when nobody expects it.',
-    mend: 'patronictl restart CLUSTER --pending, or the action "restart (pending only)".',
+    what: 'no setting is waiting for a restart',
+    why: 'A setting that is waiting for a restart takes effect unexpectedly at the next failover.',
+    mend: 'Use the action "Restart pending", or run patronictl restart CLUSTER --pending.',
     source: `${docs}/rest_api.html (pending_restart)`,
     find: ({ patroni }) => patroni.flatMap(checkPendingRestart),
   },
@@ -69,35 +69,35 @@ export const patroniChecks: readonly Check[] = [
     id: 'patroni.paused',
     area: 'patroni',
     what: 'automatic failover is on',
-    why: 'In maintenance mode nobody takes over when the leader dies.',
-    mend: 'patronictl resume, or the action "resume".',
+    why: 'In maintenance mode, no replica is promoted when the leader fails.',
+    mend: 'Use the action "Maintenance off", or run patronictl resume.',
     source: `${docs}/pause.html`,
-    find: (facts) => checkMaintenanceMode(facts),
+    find: checkMaintenanceMode,
   },
   {
     id: 'patroni.nofailover',
     area: 'patroni',
-    what: 'somebody may take over',
-    why: 'A member tagged nofailover is never promoted: when all replicas are, the leader has no successor.',
+    what: 'the replicas are failover candidates',
+    why: 'A member tagged nofailover is never promoted. If all replicas have the tag, failover is impossible.',
     mend: 'Remove the nofailover tag from the configuration of a replica and reload it: patronictl reload CLUSTER MEMBER.',
     source: `${docs}/yaml_configuration.html (tags)`,
-    find: (facts) => checkFailoverCandidates(facts),
+    find: checkFailoverCandidates,
   },
   {
     id: 'patroni.patronictl',
     area: 'patroni',
     what: 'patronictl starts in the container',
-    why: 'When it is needed it is too late to install Python modules: distributions and images forget ydiff, cdiff and others.',
-    mend: 'Install the module into the image, from the same source as Patroni; until then its REST interface does the same.',
+    why: 'Some images lack Python modules that patronictl requires, such as ydiff or cdiff, and an outage is a bad time to find out.',
+    mend: 'Install the module in the image, from the same source as Patroni. Until then, use the REST API.',
     source: 'https://github.com/patroni/patroni/issues/3104',
     find: ({ patroni }) => patroni.flatMap(checkPatronictl),
   },
   {
     id: 'patroni.writes',
     area: 'patroni',
-    what: 'clients of the database get through',
-    why: 'Whoever writes, or reads the same table, waits without an error, and the application behind it seems to hang.',
-    mend: 'See who waits for whom: select pid, pg_blocking_pids(pid), state, query from pg_stat_activity',
+    what: 'database clients are not blocked',
+    why: 'Blocked clients wait without an error, so the application appears to hang.',
+    mend: 'Find the blocking sessions: select pid, pg_blocking_pids(pid), state, query from pg_stat_activity',
     source: 'postgresql.org/docs/current/monitoring-stats.html (wait_event SyncRep, Lock)',
     find: (facts) => clientBlockingProblems(facts, 'patroni'),
   },
@@ -119,7 +119,7 @@ function checkTtlRule({ ttlMs, loopWaitMs, retryTimeoutMs }: PatroniSettings): r
   if (minTtlMs <= ttlMs) return [];
   const text =
     `ttl is ${duration(ttlMs)}, but loop_wait ${duration(loopWaitMs)} + 2 × retry_timeout ` +
-    `${duration(retryTimeoutMs)} take ${duration(minTtlMs)}`;
+    `${duration(retryTimeoutMs)} is ${duration(minTtlMs)}`;
   return [{ level: 'bad', subject: null, text, how: 'GET /config' }];
 }
 
@@ -127,7 +127,7 @@ function checkAsyncReplication({ synchronousMode, maximumLagBytes, ttlMs }: Patr
   if (synchronousMode !== 'off') return [];
   const text =
     `replication is asynchronous: a failover may lose ${bytes(maximumLagBytes)} of WAL (maximum_lag_on_failover) ` +
-    `and what was written in the last ${duration(ttlMs)} before it (ttl)`;
+    `plus the writes of the last ${duration(ttlMs)} (ttl)`;
   return [{ level: 'warning', subject: null, text, how: 'GET /config: synchronous_mode is off' }];
 }
 
@@ -139,7 +139,7 @@ function checkSynchronousCommit(
   return patroni.flatMap(({ member, postgres }) => {
     const value = postgres?.settings.synchronous_commit;
     if (value !== 'off' && value !== 'local') return [];
-    const text = `synchronous_commit is ${value}, so synchronous mode protects no write`;
+    const text = `synchronous_commit is ${value}, so synchronous mode does not prevent data loss`;
     return [{ level: 'bad' as const, subject: member, text, how: 'show synchronous_commit' }];
   });
 }
@@ -153,21 +153,20 @@ function checkRewindEnabled(patroni: readonly PatroniFacts[]): readonly CheckPro
 
 function checkRewindPrerequisites({ member, usesRewind, postgres }: PatroniFacts): readonly CheckProblem[] {
   if (usesRewind !== true || postgres === null || postgres.dataChecksums || postgres.walLogHints) return [];
-  const text = 'it has neither data checksums nor wal_log_hints, and pg_rewind needs one of them';
-  const mend = 'patronictl edit-config --pg wal_log_hints=on, then restart the members.';
+  const text = 'pg_rewind requires data checksums or wal_log_hints, but both are off';
+  const mend = 'Run patronictl edit-config --pg wal_log_hints=on, then restart the members.';
   return [{ level: 'bad', subject: member, text, how: 'show data_checksums; show wal_log_hints', mend }];
 }
 
 function checkDataChecksums({ member, postgres }: PatroniFacts): readonly CheckProblem[] {
   if (postgres === null || postgres.dataChecksums) return [];
-  const text = 'its data has no checksums';
-  return [{ level: 'warning', subject: member, text, how: 'show data_checksums' }];
+  return [{ level: 'warning', subject: member, text: 'data checksums are off', how: 'show data_checksums' }];
 }
 
 function checkPendingRestart({ member, pendingRestart }: PatroniFacts): readonly CheckProblem[] {
   if (pendingRestart === null) return [];
   const changes = Object.entries(pendingRestart).map(([name, change]) => `${name} ${change.old} → ${change.new}`);
-  const text = `it waits for a restart${changes.length === 0 ? '' : `: ${list(changes)}`}`;
+  const text = `a restart is pending${changes.length === 0 ? '' : `: ${list(changes)}`}`;
   return [{ level: 'warning', subject: member, text, how: 'GET /patroni: pending_restart' }];
 }
 
@@ -177,7 +176,7 @@ function checkMaintenanceMode(facts: DoctorFacts): readonly CheckProblem[] {
   );
   const isConfiguredPaused = facts.patroni.some(({ config }) => config?.pause === true);
   if (!isReportedPaused && !isConfiguredPaused) return [];
-  const text = 'the cluster is in maintenance mode: nobody takes over when the leader dies';
+  const text = 'the cluster is in maintenance mode: automatic failover is off';
   return [{ level: 'bad', subject: null, text, how: 'GET /config: pause' }];
 }
 
@@ -185,13 +184,13 @@ function checkFailoverCandidates(facts: DoctorFacts): readonly CheckProblem[] {
   const leads = (role: string) => /^(primary|master|standby_leader)$/.test(role);
   const replicas = probeResultsOf(facts, 'patroni').filter(({ claim }) => !leads(claim.role));
   // Patroni treats failover_priority 0 like nofailover (patroni/tags.py).
-  const barred = replicas.filter(
+  const ineligible = replicas.filter(
     ({ claim: { tags } }) => tags.nofailover === true || (tags.failover_priority === 0 && tags.nofailover !== false),
   );
-  if (barred.length === 0) return [];
-  const all = barred.length === replicas.length;
-  const names = list(barred.map(({ member }) => member));
-  const text = `${all ? 'no replica may take over' : 'not every replica may take over'}: ${names} tagged nofailover`;
+  if (ineligible.length === 0) return [];
+  const all = ineligible.length === replicas.length;
+  const names = list(ineligible.map(({ member }) => member));
+  const text = `${all ? 'no' : 'not every'} replica can be promoted: nofailover is set on ${names}`;
   return [{ level: all ? 'bad' : 'warning', subject: null, text, how: 'GET /patroni: tags' }];
 }
 

@@ -1,11 +1,7 @@
-import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { withMemberTimeout } from '../../kit/deadline.ts';
-import { failure, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, isFields, listOf, numberOrNull, textOf, textOrNull } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
-import { classifyPostgresError, openPostgresClient } from '../ask/postgres-client.ts';
+import { withPostgresClient } from '../ask/query-once.ts';
 import type { PatroniFacts } from './examined.ts';
 
 type PostgresFacts = NonNullable<PatroniFacts['postgres']>;
@@ -34,28 +30,13 @@ from pg_replication_slots join pg_ls_waldir() as segment on segment.name = pg_wa
 where not active`;
 
 /** Queries a Patroni member's Postgres over a dedicated connection. @throws StackError */
-export async function readPostgresFacts(access: Access): Promise<PostgresFacts> {
-  const { member, postgres } = access;
-  const subject = subjectOf(`Postgres of ${member.name}`, postgres?.endpoint ?? null);
-  if (!postgres?.endpoint) throw failure('unreachable', subject, undefined, 'no published port, no address');
-  const client = openPostgresClient(postgres.endpoint, postgres);
-  try {
-    const queryFacts = async (): Promise<PostgresFacts> => {
-      await client.ready();
-      const [row] = await client.query(factsQuery);
-      const hasInactiveSlot = listOf(fieldsOf(row).slots).some((slot) => fieldsOf(slot).active === false);
-      const since = hasInactiveSlot && fieldsOf(row).lists_wal === true ? await client.query(sinceQuery) : [];
-      return parsePostgresFacts(row, since);
-    };
-    return await withMemberTimeout(queryFacts(), doctorQueryTimeoutMs, subject);
-  } catch (error) {
-    throw error instanceof StackError
-      ? error
-      : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
-  } finally {
-    client.close();
-  }
-}
+export const readPostgresFacts = (access: Access): Promise<PostgresFacts> =>
+  withPostgresClient(access, doctorQueryTimeoutMs, async (client) => {
+    const [row] = await client.query(factsQuery);
+    const hasInactiveSlot = listOf(fieldsOf(row).slots).some((slot) => fieldsOf(slot).active === false);
+    const since = hasInactiveSlot && fieldsOf(row).lists_wal === true ? await client.query(sinceQuery) : [];
+    return parsePostgresFacts(row, since);
+  });
 
 function parsePostgresFacts(row: unknown, inactiveSlots: readonly unknown[]): PostgresFacts {
   const fields = fieldsOf(row);

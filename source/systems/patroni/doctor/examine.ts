@@ -12,19 +12,19 @@ import { patroniDiscovery } from '../find.ts';
 import { readPostgresFacts } from './examine-postgres.ts';
 import type { PatroniFacts } from './examined.ts';
 
-/** Examines a member's REST API, its Postgres and, if `tryCtl` is set, patronictl. Returns null if none of them answers. */
+/** Examines a member's REST API, its Postgres and, if `testsPatronictl` is set, patronictl. Returns null if none of them answers. */
 export async function examinePatroniMember(
   examined: ExaminedMember,
-  tryCtl: boolean,
+  testsPatronictl: boolean,
   unread: ReadFailures,
 ): Promise<PatroniFacts | null> {
   const { access, details, engine } = examined;
   const { name } = access.member;
   const [rest, postgres, patronictl] = await Promise.all([
-    unread.attempt(`What ${name} says of itself and its settings`, () => readRest(access)),
-    unread.attempt(`What the Postgres of ${name} is set to`, () => readPostgresFacts(access)),
-    tryCtl && details !== null
-      ? unread.attempt(`Whether patronictl works in ${name}`, () => tryPatronictl(engine, details.container.id))
+    unread.attempt(`Patroni status and configuration of ${name}`, () => readRest(access)),
+    unread.attempt(`PostgreSQL settings of ${name}`, () => readPostgresFacts(access)),
+    testsPatronictl && details !== null
+      ? unread.attempt(`Test of patronictl in ${name}`, () => tryPatronictl(engine, details.container.id))
       : null,
   ]);
   if (rest === null && postgres === null && patronictl === null) return null;
@@ -45,7 +45,8 @@ type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | '
 
 async function readRest(access: Access): Promise<RestFacts> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  if (access.endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+  if (access.endpoint === null)
+    throw failure('unreachable', subject, undefined, 'it has no published port and no reachable address');
   const client = openJsonClient(access.endpoint, access.tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
@@ -85,11 +86,11 @@ async function readUsesRewind(
 ): Promise<boolean | null> {
   const shared = fieldsOf(config.postgresql).use_pg_rewind;
   if (typeof shared === 'boolean') return shared;
-  const what = `Whether ${access.member.name} uses pg_rewind`;
+  const what = `Setting use_pg_rewind of ${access.member.name}`;
   if (details === null) return null;
   const own = await unread.attempt(what, () => memberConfig(engine, details, patroniDiscovery));
   if (own?.file == null) {
-    if (own !== null) unread.say(`${what}: etcd does not tell, and its own file was not found`);
+    if (own !== null) unread.say(`${what}: not set in etcd, and the configuration file was not found`);
     return null;
   }
   return fieldsOf(own.file.postgresql).use_pg_rewind === true;

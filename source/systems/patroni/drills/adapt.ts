@@ -7,23 +7,15 @@ export function adaptPatroniDrill(drill: Drill, state: StackState, facts: DrillF
   const changed = withoutStandby(facts.netem === false ? withoutNetem(drill) : drill, state);
   const { patroni } = changed.expects;
   if (patroni === undefined) return changed;
-  return {
-    ...changed,
-    expects: { ...changed.expects, patroni: adaptExpectation(patroni, changed, patroniSettings(state), state) },
-  };
+  return { ...changed, expects: { ...changed.expects, patroni: adaptExpectation(patroni, changed, state) } };
 }
 
-function adaptExpectation(
-  expectation: Expectation,
-  drill: Drill,
-  settings: ReturnType<typeof patroniSettings>,
-  state: StackState,
-): Expectation {
+function adaptExpectation(expectation: Expectation, drill: Drill, state: StackState): Expectation {
+  const settings = patroniSettings(state);
   // Without synchronous replication, an acknowledged write may exist only on the leader.
   const loss = settings.synchronousMode === 'off' ? 'as-configured' : expectation.loss;
-  if (expectation.outage === 'until-healed' && settings.failsafe) {
+  if (expectation.outage === 'until-healed' && settings.failsafe)
     return { ...expectation, loss, change: 'same-leader', outage: 'none' };
-  }
   const crash = drill.breaks.some(({ fault }) => fault.kind === 'crash');
   const alone = (state.snapshot.patroni?.length ?? 0) < 2;
   if (crash && settings.primaryStartTimeoutMs === 0 && !alone) return { ...expectation, loss, change: 'new-leader' };
@@ -53,9 +45,7 @@ function withoutNetem(drill: Drill): Drill {
 function withoutStandby(drill: Drill, { report }: StackState): Drill {
   const { patroni } = report;
   const slows = drill.breaks.every(({ fault }) => ['delay', 'loss', 'rate'].includes(fault.kind));
-  if (!slows || patroni === null || patroni.syncMode !== 'off' || patroni.members.some((row) => isSyncRole(row.role))) {
-    return drill;
-  }
+  if (!slows || patroni?.syncMode !== 'off' || patroni.members.some((row) => isSyncRole(row.role))) return drill;
   return {
     ...drill,
     does: drill.does.replace('sync standby', 'leader'),

@@ -24,22 +24,22 @@ export const drills: DrillSupport = {
   roles: {
     leader: {
       of: ({ patroni }) => listOfName(patroni?.leader),
-      missing: 'no Patroni leader can be seen: wait until there is one',
+      missing: 'Patroni has no leader: wait until one is elected',
     },
     sync_standby: {
       of: ({ patroni }) => listOfName(patroni?.members.filter((row) => isSyncRole(row.role)).toSorted(byName)[0]?.name),
-      missing: 'Patroni has no sync standby: wait until it has named one, or turn synchronous_mode on',
+      missing: 'Patroni has no sync standby: wait until it picks one, or turn synchronous_mode on',
     },
     replica: {
       of: ({ patroni }) => listOfName(replicaOf(patroni)),
-      missing: 'Patroni has no replica beside the leader and the sync standby: start another member',
+      missing: 'Patroni has no replica other than the sync standby: start another member',
     },
   },
   drills: [
     {
       id: 'patroni-leader-kill',
       label: 'kill leader',
-      does: 'Kills the container of the Patroni leader (SIGKILL); a replica takes over when its lease has ended.',
+      does: 'Kills the container of the Patroni leader (SIGKILL); a replica takes over when the lease expires.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...holdUntilRecovered,
@@ -47,7 +47,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-leader-stop',
       label: 'stop leader',
-      does: 'Stops the container of the Patroni leader in order, so that it hands over before it goes.',
+      does: 'Stops the container of the Patroni leader gracefully, so that it gives up the leader key first.',
       breaks: [{ fault: { kind: 'stop' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...holdUntilRecovered,
@@ -55,7 +55,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-leader-pause',
       label: 'freeze leader',
-      does: 'Freezes the container of the Patroni leader; it thinks that it still leads when it wakes up.',
+      does: 'Freezes the container of the Patroni leader; when resumed, it still acts as the leader.',
       breaks: [{ fault: { kind: 'pause' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...holdUntilRecovered,
@@ -63,7 +63,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-leader-partition',
       label: 'cut off leader',
-      does: 'Cuts the Patroni leader from all other members by firewall, while clients on the host still reach it.',
+      does: 'Cuts the Patroni leader off from all other members with a firewall; clients on the host still reach it.',
       breaks: [{ fault: { kind: 'partition', from: 'all' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...holdUntilRecovered,
@@ -71,7 +71,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-leader-isolate',
       label: 'unplug leader',
-      does: 'Takes the Patroni leader off its network; nobody reaches it, clients neither.',
+      does: 'Disconnects the Patroni leader from its network, so that neither members nor clients reach it.',
       breaks: [{ fault: { kind: 'isolate' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...holdUntilRecovered,
@@ -79,7 +79,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-postgres-crash',
       label: 'crash Postgres',
-      does: 'Kills the postgres process of the Patroni leader; Patroni starts it again in place, without a failover.',
+      does: 'Kills the postgres process of the Patroni leader; Patroni restarts it in place, without a failover.',
       breaks: [{ fault: { kind: 'crash' }, target: 'patroni.leader' }],
       expects: { patroni: sameLeader },
       ...nothingToUndo,
@@ -87,7 +87,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-switchover',
       label: 'switch over',
-      does: 'Asks Patroni to switch over: the leader hands over to a replica in order.',
+      does: 'Asks Patroni to switch over: the leader hands over to a replica gracefully.',
       breaks: [{ fault: { kind: 'patroni-switchover' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...nothingToUndo,
@@ -95,7 +95,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-failover',
       label: 'fail over',
-      does: 'Asks Patroni to fail over to the sync standby, as a person would who gave the leader up.',
+      does: 'Asks Patroni to fail over to the sync standby, as an operator would in a manual failover.',
       breaks: [{ fault: { kind: 'patroni-failover' }, target: 'patroni.leader' }],
       expects: { patroni: newLeader },
       ...nothingToUndo,
@@ -103,7 +103,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-replica-kill',
       label: 'kill replica',
-      does: 'Kills a replica that no commit waits for; writes go on.',
+      does: 'Kills an asynchronous replica; writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.replica' }],
       expects: { patroni: noDowntime },
       ...holdFor(observationMs),
@@ -111,7 +111,7 @@ export const drills: DrillSupport = {
     {
       id: 'patroni-standby-kill',
       label: 'kill sync standby',
-      does: 'Kills the sync standby; commits wait until Patroni has given its place to another.',
+      does: 'Kills the sync standby; commits wait until Patroni picks another one.',
       breaks: [{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }],
       expects: { patroni: sameLeader },
       ...holdFor(observationMs),
@@ -119,7 +119,7 @@ export const drills: DrillSupport = {
     {
       id: 'slow-network',
       label: 'slow network',
-      does: 'Answers of the sync standby take 100 ms longer, so that every commit waits for them.',
+      does: 'Delays the packets of the sync standby by 100 ms, which slows down every commit.',
       breaks: [{ fault: { kind: 'delay', ms: 100, jitterMs: 20 }, target: 'patroni.sync_standby' }],
       expects: { patroni: noDowntime },
       ...holdFor(networkFaultMs),
@@ -127,15 +127,15 @@ export const drills: DrillSupport = {
     {
       id: 'network-loss',
       label: 'lose packets',
-      does: 'The sync standby loses 20 % of its packets, so that commits wait for what is sent again.',
+      does: 'Drops 20 % of the packets of the sync standby, so that commits wait for retransmissions.',
       breaks: [{ fault: { kind: 'loss', percent: 20 }, target: 'patroni.sync_standby' }],
       expects: { patroni: sameLeader },
       ...holdFor(networkFaultMs),
     },
     {
       id: 'network-rate',
-      label: 'narrow network',
-      does: 'The sync standby sends at most 256 kbit/s.',
+      label: 'limit bandwidth',
+      does: 'Limits the outgoing bandwidth of the sync standby to 256 kbit/s.',
       breaks: [{ fault: { kind: 'rate', kbit: 256 }, target: 'patroni.sync_standby' }],
       expects: { patroni: noDowntime },
       ...holdFor(networkFaultMs),
@@ -162,10 +162,10 @@ function replicaOf(patroni: PatroniReport | null): string | null {
 
 function findDrillObstacles({ snapshot, report }: StackState): readonly string[] {
   const obstacles: string[] = [];
-  if (report.patroni?.paused) obstacles.push('Patroni is in maintenance mode and fails nothing over: resume it first');
+  if (report.patroni?.paused) obstacles.push('Patroni is in maintenance mode: use "Maintenance off" first');
   const scheduled = (snapshot.patroni ?? [])
     .map((member) => member.reading.value?.cluster?.scheduledSwitchover ?? null)
     .find((plan) => plan !== null);
-  if (scheduled) obstacles.push(`a switchover of Patroni is scheduled for ${scheduled.at}: cancel it, or wait for it`);
+  if (scheduled) obstacles.push(`a Patroni switchover is scheduled for ${scheduled.at}: cancel it, or wait for it`);
   return obstacles;
 }

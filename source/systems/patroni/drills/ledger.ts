@@ -1,7 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
-import { subjectOf } from '../../kit/connection.ts';
-import { withMemberTimeout } from '../../kit/deadline.ts';
 import {
   finalReadTimeoutMs,
   type LedgerConnection,
@@ -9,32 +7,20 @@ import {
   ledgerAccessOf,
   ledgerRequestTimeoutMs,
 } from '../../kit/drills/ledger-store.ts';
-import { codeOf, failure, socketFailure } from '../../kit/failures.ts';
-import { classifyPostgresError, openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
+import { codeOf, failure } from '../../kit/failures.ts';
+import { openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
+import { withPostgresClient } from '../ask/query-once.ts';
 import { isWritable, markersOn, maxMarkersPerDelete } from '../markers.ts';
 
 /** Stores each id as a marker, `RUN:ID`, in the database of the given connections. */
 export function openPostgresStore(access: readonly Access[], run: string): LedgerStore {
   const prefix = `${run}:`;
 
-  const onPrimary = async <T>(
-    memberAccess: Access,
+  const onPrimary = <T>(
+    member: Access,
     work: (client: PostgresClient) => Promise<T>,
     timeoutMs = ledgerRequestTimeoutMs,
-  ): Promise<T | null> => {
-    const subject = subjectOf(`Postgres of ${memberAccess.member.name}`, memberAccess.postgres?.endpoint ?? null);
-    const client = openMemberPostgresClient(memberAccess);
-    try {
-      const request = isWritable(client).then((writable) => (writable ? work(client) : null));
-      return await withMemberTimeout(request, timeoutMs, subject);
-    } catch (error) {
-      throw error instanceof StackError
-        ? error
-        : (classifyPostgresError(error, subject) ?? socketFailure(subject, error));
-    } finally {
-      client.close();
-    }
-  };
+  ) => withPostgresClient(member, timeoutMs, async (client) => ((await isWritable(client)) ? work(client) : null));
   /** Runs `work` on the first writable member, trying them in list order. */
   const onAnyPrimary = async <T>(work: (client: PostgresClient) => Promise<T>, timeoutMs?: number): Promise<T> => {
     let lastError: unknown = null;
@@ -46,7 +32,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
         lastError = error;
       }
     }
-    throw lastError ?? new StackError('rejected', 'No Postgres is writable');
+    throw lastError ?? new StackError('rejected.not-writable', 'no PostgreSQL server accepts writes');
   };
 
   return {
@@ -62,12 +48,9 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
         return row?.name;
       }),
     async read(member) {
-      const ids = await onPrimary(
-        ledgerAccessOf(access, member),
-        (client) => readIds(client, prefix),
-        finalReadTimeoutMs,
-      );
-      if (ids === null) throw failure('rejected', `Postgres of ${member}`, undefined, 'it is not writable');
+      const memberAccess = ledgerAccessOf(access, member);
+      const ids = await onPrimary(memberAccess, (client) => readIds(client, prefix), finalReadTimeoutMs);
+      if (ids === null) throw new StackError('rejected.not-writable', `Postgres on ${member} is not writable`);
       return ids;
     },
     durability: () => onAnyPrimary(durabilityOf),
@@ -85,7 +68,7 @@ export function openPostgresStore(access: readonly Access[], run: string): Ledge
           await client.query('reset synchronous_commit');
           if (remaining.length > 0) await confirmWrite(client, 'the removal of the test writes was not confirmed');
           const { length } = await markers.list('ledger', prefix);
-          if (length > 0) throw new StackError('rejected', `${length} test writes were committed during the clean-up`);
+          if (length > 0) throw new StackError('rejected.cleanup', `test writes left after the clean-up: ${length}`);
         },
         ledgerRequestTimeoutMs + remaining.length * cleanMsPerMarker,
       );
@@ -117,13 +100,18 @@ export async function dropLegacyTable(
 
 export function openMemberPostgresClient({ member, postgres }: Access): PostgresClient {
   if (postgres?.endpoint) return openPostgresClient(postgres.endpoint, postgres);
-  throw failure('unreachable', `Postgres of ${member.name}`, undefined, 'no published port, no address');
+  throw failure(
+    'unreachable',
+    `Postgres on ${member.name}`,
+    undefined,
+    'it has no published port and no reachable address',
+  );
 }
 
 /** Commits a write, which waits until all earlier commits are as durable as the server's settings guarantee. */
 async function confirmWrite(client: PostgresClient, failureText: string): Promise<void> {
   const result = await markersOn(client).probe();
-  if (result.outcome !== 'acked') throw new StackError('rejected', `${failureText}: ${result.why}`);
+  if (result.outcome !== 'acked') throw new StackError('rejected.test-write', `${failureText}: ${result.why}`);
 }
 
 async function readIds(client: PostgresClient, prefix: string): Promise<ReadonlySet<string>> {

@@ -1,5 +1,6 @@
 import { plural } from '../../../base/format.ts';
 import { parseSyncNames } from '../../../base/tolerance.ts';
+import type { PatroniSettings } from '../../../base/usage.ts';
 import { isSilentFault, makesUnavailable } from '../../kit/drills/fault-kinds.ts';
 import {
   formatSecondsRange,
@@ -10,19 +11,13 @@ import {
 } from '../../kit/drills/prediction-steps.ts';
 import type { Prediction } from '../../kit/drills/types.ts';
 import { isSyncRole } from '../rows.ts';
-import type { patroniSettings } from './settings.ts';
-
-type StandbyLossSettings = ReturnType<typeof patroniSettings>;
 
 /**
  * Predicts how long commits wait after a sync standby is lost. Patroni replaces it in its next cycle if the stream
  * broke, or else when the standby's lease expires (patroni/ha.py, process_sync_replication). Returns null if no sync
  * standby is lost.
  */
-export function predictStandbyLoss(
-  { broken, seen }: PredictionInput,
-  settings: StandbyLossSettings,
-): Prediction | null {
+export function predictStandbyLoss({ broken, seen }: PredictionInput, settings: PatroniSettings): Prediction | null {
   const { report, snapshot } = seen;
   if (settings.synchronousMode === 'off') return null;
   const confirming = (report.patroni?.members ?? []).filter((row) => isSyncRole(row.role)).map((row) => row.name);
@@ -34,23 +29,16 @@ export function predictStandbyLoss(
   const { needed } = parseSyncNames(setting?.synchronousStandbyNames ?? '');
   if (settings.synchronousMode === 'quorum' && confirming.length - lost.length >= needed) {
     const remaining = confirming.length - lost.length;
-    return predictNoDowntime(`${plural(remaining, 'standby')} can still confirm, and commits wait for ${needed}`);
+    return predictNoDowntime(`${plural(remaining, 'standby')} can still confirm commits; the quorum is ${needed}`);
   }
   const { ttlMs, loopWaitMs } = settings;
-  const silent = lost.some(({ fault }) => isSilentFault(fault));
-  const detection = silent
-    ? [
-        predictionStep(
-          Math.max(0, ttlMs - loopWaitMs),
-          ttlMs + 500,
-          `its own lease ends after ${formatSecondsRange(ttlMs - loopWaitMs, ttlMs)}`,
-        ),
-      ]
-    : [];
+  const expiry = `its lease expires after ${formatSecondsRange(ttlMs - loopWaitMs, ttlMs)}`;
+  const isSilent = lost.some(({ fault }) => isSilentFault(fault));
+  const detection = isSilent ? [predictionStep(Math.max(0, ttlMs - loopWaitMs), ttlMs + 500, expiry)] : [];
   return predictionOf([
     predictionStep(0, 0, 'commits wait for the sync standby'),
     ...detection,
-    predictionStep(0, loopWaitMs, `Patroni drops it in its next loop, within ${formatSecondsRange(loopWaitMs)}`),
-    predictionStep(0, 1000, 'and Postgres reads that within 1 s'),
+    predictionStep(0, loopWaitMs, `Patroni drops it in its next cycle, within ${formatSecondsRange(loopWaitMs)}`),
+    predictionStep(0, 1000, 'Postgres applies the change within 1 s'),
   ]);
 }

@@ -23,33 +23,32 @@ const peerQueryTimeoutMs = 2000;
 const promote = predictionStep(500, 2000, '0.5–2 s to promote');
 
 /** Predicts the write downtime of Postgres (patroni/ha.py, patroni/dcs/etcd3.py; docs/dynamic_configuration.rst). */
-export function predictPatroni(question: PredictionInput): Prediction {
-  const { broken, seen } = question;
+export function predictPatroni(input: PredictionInput): Prediction {
+  const { broken, seen } = input;
   const settings = patroniSettings(seen);
   const leader = broken.filter(({ system, name }) => system === 'patroni' && name === seen.report.patroni?.leader);
-  const etcd = etcdLoss(question);
-  if (!etcd.stands) return predictEtcdOutage(settings, question);
+  const etcd = etcdLoss(input);
+  if (!etcd.stands) return predictEtcdOutage(settings, input);
   const fatal = leader.map(({ fault }) => fault).find(losesLease);
-  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, question, etcd.leader !== null);
+  if (fatal !== undefined) return predictLeaderLoss(fatal, settings, input, etcd.leader !== null);
   const kinds = leader.map(({ fault }) => fault.kind);
   if (kinds.includes('patroni-switchover') || kinds.includes('patroni-failover')) return predictionOf(handover);
-  if (kinds.includes('crash')) return predictCrash(settings, question);
-  const standby = predictStandbyLoss(question, settings);
+  if (kinds.includes('crash')) return predictCrash(settings, input);
+  const standby = predictStandbyLoss(input, settings);
   if (standby !== null) return standby;
   const sync = settings.synchronousMode !== 'off' && leader.length === 0;
   const network = predictNetworkFaults(
     broken.filter(({ system }) => system === 'patroni'),
-    sync ? 'confirmations of the standby' : 'answers',
+    sync ? 'confirmations from the standby' : 'responses',
   );
   if (network !== null) return network;
   if (etcd.leader !== null) {
-    return predictNoDowntime(
-      `Patroni keeps its leader: it asks another etcd, and has ${formatSecondsRange(settings.retryTimeoutMs)} for that`,
-    );
+    const retryTimeout = formatSecondsRange(settings.retryTimeoutMs);
+    return predictNoDowntime(`Patroni keeps its leader: it has ${retryTimeout} to switch to another etcd member`);
   }
   return broken.some(({ system }) => system === 'patroni')
-    ? predictNoDowntime('no commit waits for this member, so writes go on')
-    : predictNoDowntime('Patroni keeps its leader, so writes go on');
+    ? predictNoDowntime('no commit waits for this member, so writes continue')
+    : predictNoDowntime('Patroni keeps its leader, so writes continue');
 }
 
 /** Whether the fault stops the leader from renewing its lease. A partition from only the replicas or Redis does not. */
@@ -57,41 +56,27 @@ const losesLease = (fault: Fault): boolean =>
   makesUnavailable(fault) && (fault.kind !== 'partition' || fault.from === 'all' || fault.from.includes('etcd'));
 
 const handover = [
-  predictionStep(
-    300,
-    3000,
-    'Postgres is stopped in order and its key given away, which takes 0.3–3 s and waits for no lease',
-  ),
+  predictionStep(300, 3000, 'the leader stops Postgres gracefully and releases the leader key in 0.3–3 s'),
   predictionStep(0, 2000, 'up to 2 s to promote'),
 ];
 
 function predictLeaderLoss(
   fault: Fault,
   settings: PredictionSettings,
-  question: PredictionInput,
+  input: PredictionInput,
   isEtcdLeaderLost: boolean,
 ): Prediction {
-  if (question.seen.report.patroni?.members.length === 1) {
-    return predictionOf([predictionStep(0, 0, 'there is no other member'), healingStep(question), restartStep]);
+  if (input.seen.report.patroni?.members.length === 1) {
+    return predictionOf([predictionStep(0, 0, 'there is no other member'), healingStep(input), restartStep]);
   }
   if (fault.kind === 'stop' || fault.kind === 'restart') return predictionOf(handover);
-  const silent = isSilentFault(fault);
-  const peerQuery = predictionStep(
-    0,
-    peerQueryTimeoutMs,
-    `up to 2 s to ask the ${silent ? 'silent' : 'dead'} leader for its state`,
-  );
-  const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, question) : [leaseExpiryStep(fault, settings, question)];
+  const condition = isSilentFault(fault) ? 'unresponsive' : 'dead';
+  const peerQuery = predictionStep(0, peerQueryTimeoutMs, `up to 2 s to query the ${condition} leader`);
+  const lease = isEtcdLeaderLost ? renewedLeaseSteps(settings, input) : [leaseExpiryStep(fault, settings, input)];
   const demotes = `the old primary steps down by itself within ${formatSecondsRange(settings.retryTimeoutMs + settings.loopWaitMs)}`;
   const cut = fault.kind === 'partition' || fault.kind === 'isolate' ? [predictionStep(0, 0, demotes)] : [];
-  const parts = [
-    ...lease,
-    predictionStep(0, leaseCheckMs, 'etcd notices that within 0.5 s'),
-    peerQuery,
-    promote,
-    ...cut,
-  ];
-  return predictionOf([...assumedDefaultsNote(settings), ...parts]);
+  const leaseCheck = predictionStep(0, leaseCheckMs, 'etcd detects that within 0.5 s');
+  return predictionOf([...assumedDefaultsNote(settings), ...lease, leaseCheck, peerQuery, promote, ...cut]);
 }
 
 /** The lease is renewed once per cycle, so up to one cycle of it has already elapsed. */
@@ -107,7 +92,7 @@ function leaseExpiryStep(
   const rule = `the lease of ${formatSecondsRange(ttlMs)} is renewed every ${formatSecondsRange(loopWaitMs)}`;
   const known =
     from === fullRange[0] && to === fullRange[1] ? '' : `and has ${formatSecondsRange(facts.leaseLeftMs ?? 0)} left, `;
-  return predictionStep(from, to, `${rule}, ${known}so it ends ${formatSecondsRange(from, to)} ${after}`);
+  return predictionStep(from, to, `${rule}, ${known}so it expires ${formatSecondsRange(from, to)} ${after}`);
 }
 
 /** Narrows the range by the lease time left, which etcd rounds down to seconds. Not if a renewal may precede the fault. */
@@ -119,40 +104,32 @@ function narrowLeaseRange([from, to]: readonly [number, number], leftMs: number 
 /** A new etcd leader resets every lease to its full ttl plus an election timeout (etcd server/lease/lessor.go, Promote). */
 function renewedLeaseSteps({ ttlMs }: PredictionSettings, { facts }: PredictionInput): readonly PredictionStep[] {
   const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
-  const text = `the new etcd leader gives the lease its whole ${formatSecondsRange(ttlMs)} again, and ${formatSecondsRange(etcdElectionMs)}`;
+  const text = `the new etcd leader resets the lease to its full ${formatSecondsRange(ttlMs)}, plus ${formatSecondsRange(etcdElectionMs)}`;
   return [etcdElectionStep(etcdElectionMs), predictionStep(ttlMs, ttlMs + etcdElectionMs, text)];
 }
 
 /** Patroni restarts Postgres in place in its next cycle (patroni/ha.py, recover), unless primary_start_timeout is 0. */
 function predictCrash(settings: PredictionSettings, { seen }: PredictionInput): Prediction {
   const { loopWaitMs, primaryStartTimeoutMs, synchronousMode } = settings;
-  const notices = predictionStep(
-    0,
-    loopWaitMs,
-    `Patroni notices in its next loop, within ${formatSecondsRange(loopWaitMs)}`,
-  );
+  const detection = [...assumedDefaultsNote(settings), nextCycleStep(settings, 'the crash')];
   const others = (seen.report.patroni?.members.length ?? 0) > 1;
-  if (primaryStartTimeoutMs === 0 && others) {
+  if (primaryStartTimeoutMs === 0 && others)
     return predictionOf([
-      ...assumedDefaultsNote(settings),
-      notices,
-      predictionStep(0, 0, 'primary_start_timeout is 0, so it hands over'),
+      ...detection,
+      predictionStep(0, 0, 'primary_start_timeout is 0, so it fails over'),
       ...handover,
     ]);
-  }
   // A standby reconnects after wal_retrieve_retry_interval (default 5 s), unless Patroni drops it sooner.
   const waitMs = Math.min(5000, loopWaitMs + 1000);
   const again = predictionStep(0, waitMs, `up to ${formatSecondsRange(waitMs)} until a sync standby confirms again`);
-  const place = predictionStep(300, 3000, 'and starts Postgres again in place, 0.3–3 s with its recovery; no failover');
-  return predictionOf([
-    ...assumedDefaultsNote(settings),
-    notices,
-    place,
-    ...(synchronousMode !== 'off' && others ? [again] : []),
-  ]);
+  const restart = predictionStep(300, 3000, 'it restarts Postgres in 0.3–3 s including recovery, without a failover');
+  return predictionOf([...detection, restart, ...(synchronousMode !== 'off' && others ? [again] : [])]);
 }
 
-const restartStep = predictionStep(500, 5000, 'then Patroni takes its key again and starts Postgres, within 5 s');
+const nextCycleStep = ({ loopWaitMs }: PredictionSettings, event: string): PredictionStep =>
+  predictionStep(0, loopWaitMs, `Patroni detects ${event} in its next cycle, within ${formatSecondsRange(loopWaitMs)}`);
+
+const restartStep = predictionStep(500, 5000, 'then Patroni reacquires the leader key and starts Postgres within 5 s');
 
 /** Connecting to a dead etcd member costs Patroni a second, and it retries some of them to refresh the member list. */
 const deadEtcdConnectMs = 4000;
@@ -164,25 +141,21 @@ const demotionMs = 2000;
  * failed attempt to publish its WAL position (retry_timeout / 3 if etcd accepts connections but has no quorum).
  * Measured: 4 to 10.3 s with retry_timeout 5 and loop_wait 2.
  */
-export const readOnlyByMs = ({
-  loopWaitMs,
-  retryTimeoutMs,
-}: Pick<PredictionSettings, 'loopWaitMs' | 'retryTimeoutMs'>): number =>
+export const readOnlyByMs = ({ loopWaitMs, retryTimeoutMs }: { loopWaitMs: number; retryTimeoutMs: number }): number =>
   loopWaitMs + retryTimeoutMs / 3 + deadEtcdConnectMs + retryTimeoutMs + demotionMs;
 
 /** Without the DCS the leader demotes itself, and reacquires the leader key when etcd is back. */
-function predictEtcdOutage(settings: PredictionSettings, question: PredictionInput): Prediction {
-  const { loopWaitMs, failsafe } = settings;
-  if (failsafe) return predictNoDowntime('failsafe_mode keeps the leader while every member answers it');
+function predictEtcdOutage(settings: PredictionSettings, input: PredictionInput): Prediction {
+  if (settings.failsafe) return predictNoDowntime('failsafe_mode keeps the leader as long as it reaches every member');
   return predictionOf([
     ...assumedDefaultsNote(settings),
     predictionStep(0, 0, `without etcd the leader goes read-only within ${formatSecondsRange(readOnlyByMs(settings))}`),
-    healingStep(question),
-    etcdReelectionStep(question.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
-    predictionStep(0, loopWaitMs, `Patroni sees that in its next loop, within ${formatSecondsRange(loopWaitMs)}`),
+    healingStep(input),
+    etcdReelectionStep(input.facts.etcdElectionMs ?? defaultElectionTimeoutMs),
+    nextCycleStep(settings, 'that'),
     restartStep,
   ]);
 }
 
-const assumedDefaultsNote = ({ assumed: guessed }: PredictionSettings): readonly PredictionStep[] =>
-  guessed ? [predictionStep(0, 0, 'Patroni does not tell its settings, so its defaults are assumed')] : [];
+const assumedDefaultsNote = ({ assumed }: PredictionSettings): readonly PredictionStep[] =>
+  assumed ? [predictionStep(0, 0, 'Patroni did not report its settings, so its defaults are assumed')] : [];
