@@ -9,18 +9,25 @@ import type { MetricFamily, MetricLabels, MetricSample } from './exposition.ts';
 import { gauge, labelledClustersOf } from './gauges.ts';
 
 /** Fixed label values. A cause's own text contains member names and would create an unbounded number of series. */
-const faults = ['killed', 'stopped', 'failed', 'paused', 'network', 'memory'] as const;
-const causes = ['drill', 'planned', 'dependency', ...faults, 'other', 'unknown'] as const;
+const faultByCode: Readonly<Record<string, string>> = {
+  'container.killed': 'killed',
+  'container.stopped': 'stopped',
+  'container.failed': 'failed',
+  'container.paused': 'paused',
+  'container.network-disconnected': 'network',
+  'container.out-of-memory': 'memory',
+};
+const causes = ['drill', 'planned', 'dependency', ...Object.values(faultByCode), 'other', 'unknown'];
 const results: readonly DrillVerdict[] = ['passed', 'failed', 'inconclusive', 'not-run'];
 /** Caps the label cardinality, because users choose the names of their drill files. */
 const maxDrillNames = 40;
 
-function causeOf({ cause }: Incident): (typeof causes)[number] {
+function causeOf({ cause }: Incident): string {
   if (cause === null) return 'unknown';
   if (cause.by?.startsWith('drill')) return 'drill';
   if (cause.by?.startsWith('action')) return 'planned';
   if (cause.system !== undefined) return 'dependency';
-  return faults.find((fault) => cause.text.endsWith(` ${fault}`)) ?? 'other';
+  return faultByCode[cause.code ?? ''] ?? 'other';
 }
 
 function createCounter(name: string, help: string) {

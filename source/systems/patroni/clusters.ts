@@ -19,13 +19,8 @@ export function patroniClusters(snapshot: Snapshot): readonly Cluster[] {
   if (sorted.length < 2) return [{ name: sorted[0]?.[0] ?? '', snapshot: withOwnEtcdCluster(snapshot, nodes) }];
   return sorted.map(([name, members], index) => {
     const patroni = index === 0 ? nodes.filter((node) => members.includes(node) || unknown.includes(node)) : members;
-    return {
-      name: name ?? '',
-      snapshot: withOwnEtcdCluster(
-        { ...snapshot, patroni, ...heartbeatForMembers(snapshot, 'patroni', patroni) },
-        patroni,
-      ),
-    };
+    const own = { ...snapshot, patroni, ...heartbeatForMembers(snapshot, 'patroni', patroni) };
+    return { name: name ?? '', snapshot: withOwnEtcdCluster(own, patroni) };
   });
 }
 

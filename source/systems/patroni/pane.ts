@@ -19,7 +19,7 @@ import { isSyncRole } from './rows.ts';
 
 export const patroniPane: SystemPane = {
   title: 'Patroni',
-  key: { label: 'patroni', help: 'Patroni members and their PostgreSQL servers' },
+  key: { label: 'patroni', help: 'Go to the Patroni pane' },
   usualLines: 4,
   weight: 1.26,
   present: (report) => report.patroni !== null,

@@ -17,7 +17,6 @@ type Patroni = {
   examined: PatroniFacts;
 };
 
-/** The system definition for Patroni and the PostgreSQL servers that it manages. */
 export const patroni: System<Patroni> = {
   title: 'Patroni',
   short: 'pg',

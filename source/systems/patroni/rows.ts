@@ -1,4 +1,4 @@
-import { isKnownDown, rowError, rowReading } from '../../base/presence.ts';
+import { isKnownDown, rowErrorFields, rowReading } from '../../base/presence.ts';
 import { ageMs } from '../../base/reading.ts';
 import type { PatroniRow } from '../../stack/report.ts';
 import { isOlderVersion } from '../kit/version.ts';
@@ -14,7 +14,6 @@ export function patroniRow(
   const last = node.reading.value;
   const listed = cluster.get(node.name);
   const database = node.postgres.value;
-  const problem = rowError(node.postgres, node.behind, now);
   return {
     ...rowReading(node, now),
     role: roleOf(node, leader, listed),
@@ -27,7 +26,7 @@ export function patroniRow(
     postgres: {
       reading: node.postgres.status,
       ageMs: ageMs(node.postgres, now),
-      ...(problem === null ? {} : { error: problem }),
+      ...rowErrorFields(node.postgres, node.behind, now),
       tps: database?.tps ?? null,
       connections: database?.connections ?? null,
       maxConnections: database?.maxConnections ?? null,

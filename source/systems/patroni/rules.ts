@@ -176,7 +176,7 @@ function leaderReasons(
     const noView = 'the leader is unknown: no responding Patroni member can read the cluster state';
     if (reporters.length > 0) return [reason('patroni.leader-unknown', 'unknown', null, noView)];
     const noAnswer = 'no Patroni member answers, so it is unknown whether the database accepts writes';
-    return nodes.length > 1 ? [reason('patroni.no-answer', 'unknown', null, noAnswer)] : [];
+    return nodes.length > 1 ? [reason('patroni.state-unknown', 'unknown', null, noAnswer)] : [];
   }
   if (holder === null) {
     if (nodes.every(isKnownDown)) return [reason('patroni.all-down', 'down', null, 'no Patroni member is running')];
@@ -232,19 +232,18 @@ function assessLeaderOutage(
   leader: PatroniNode | null,
   nodes: readonly PatroniNode[],
   noCandidate: string | null,
-) {
+): { code?: 'patroni.leader-down'; level: Level; ending: string } | null {
   if (node !== leader) return null;
   if (node.presence === 'gone') {
     const consequence = noCandidate ?? 'no new leader can be elected until its lease expires';
-    return { level: 'down' as const, ending: nodes.length > 1 ? `; ${consequence}` : '' };
+    return { code: 'patroni.leader-down', level: 'down', ending: nodes.length > 1 ? `; ${consequence}` : '' };
   }
   if (node.presence === 'current' || node.presence === 'pending') return null;
   const { claim } = node.database;
-  if (claim !== null && !claim.inRecovery)
-    return { level: 'degraded' as const, ending: ', but its Postgres accepts writes' };
+  if (claim !== null && !claim.inRecovery) return { level: 'degraded', ending: ', but its Postgres accepts writes' };
   if (node.database.presence === 'refusing' && node.presence === 'refusing')
-    return { level: 'down' as const, ending: '; its Postgres refuses connections too' };
-  return { level: 'degraded' as const, ending: '; it is unknown whether it accepts writes' };
+    return { code: 'patroni.leader-down', level: 'down', ending: '; its Postgres refuses connections too' };
+  return { level: 'degraded', ending: '; it is unknown whether it accepts writes' };
 }
 
 /** Returns the problem of a responsive replica: broken streaming, an old timeline, lag, or an unreachable Postgres. */
@@ -271,7 +270,7 @@ function findReplicaProblem(
     return { code: 'patroni.old-timeline', text };
   }
   if (follows && (row.lagBytes ?? 0) > lagWarningBytes)
-    return { code: 'patroni.replica-lag', text: `has a replay lag of ${bytes(row.lagBytes)}` };
+    return { code: 'patroni.replica-lagging', text: `has a replay lag of ${bytes(row.lagBytes)}` };
   if (node.database.presence === 'refusing')
     return { code: 'patroni.postgres-refused', text: 'answers, but its Postgres refuses connections' };
   if (node.database.presence !== 'silent') return null;

@@ -1,7 +1,7 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { failure, socketFailure } from '../../kit/failures.ts';
+import { failure, noEndpointError, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf } from '../../kit/fields.ts';
 import { basicAuthorization, type HttpTextResponse, type JsonClient, openJsonClient } from '../../kit/http.ts';
 
@@ -10,8 +10,7 @@ const readTimeoutMs = 2_000;
 /** Opens an authenticated client for a member's REST API, passes it to `use`, and closes it afterwards. */
 export async function withPatroni<T>(access: Access, use: (client: JsonClient) => Promise<T>): Promise<T> {
   const { endpoint, credentials, tls, member } = access;
-  if (endpoint === null)
-    throw failure('unreachable', member.name, undefined, 'it has no published port and no reachable address');
+  if (endpoint === null) throw noEndpointError(member.name);
   const { username, password } = credentials;
   const secret = username === null || password === null ? null : basicAuthorization(username, password);
   const client = openJsonClient(endpoint, tls, subjectOf(member.name, endpoint), () => secret);
@@ -37,8 +36,7 @@ export function patroniConnections(
 
 export function patroniConnectionTo(access: readonly Access[], name: string): Access {
   const [connection] = patroniConnections(access, name);
-  if (connection.member.name !== name)
-    throw failure('unreachable', name, undefined, 'it has no published port and no reachable address');
+  if (connection.member.name !== name) throw noEndpointError(name);
   return connection;
 }
 

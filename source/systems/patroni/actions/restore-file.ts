@@ -46,7 +46,6 @@ export async function checkDump(path: string, signal?: AbortSignal): Promise<Che
   return lastChecked;
 }
 
-/** @throws StackError `precondition` */
 export async function* readDumpChunks(path: string): AsyncGenerator<Buffer> {
   try {
     yield* (await openDump(path)) as AsyncIterable<Buffer>;

@@ -39,7 +39,7 @@ export async function setSyncNodeCount(
   const [, written = null] = new RegExp(`"${syncNodeCount}":\\s*(\\d+)`).exec(answer) ?? [];
   if (written !== (count?.toString() ?? null)) {
     const message = `Patroni accepted the change, but ${syncNodeCount} is still ${written ?? 'unset'}`;
-    throw new StackError('rejected.setting-not-applied', message);
+    throw new StackError('rejected.not-applied', message);
   }
 }
 

@@ -125,7 +125,6 @@ export function createPatroniKeyReader(
   };
 
   return {
-    /** Processes one etcd watch event. */
     read(event: Fields, origin: KeyChangeOrigin): void {
       const kv = fieldsOf(event.kv);
       const key = fromBase64(kv.key).slice(prefix.length);

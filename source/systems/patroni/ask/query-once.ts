@@ -2,7 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
-import { failure, socketFailure } from '../../kit/failures.ts';
+import { noEndpointError, socketFailure } from '../../kit/failures.ts';
 import type { PostgresClient } from './postgres-client.ts';
 
 /** Connects to a member's Postgres, passes the client to `use`, and closes it afterwards. @throws StackError */
@@ -12,8 +12,7 @@ export async function withPostgresClient<T>(
   use: (client: PostgresClient) => Promise<T>,
 ): Promise<T> {
   const subject = subjectOf(`Postgres on ${member.name}`, postgres?.endpoint ?? null);
-  if (!postgres?.endpoint)
-    throw failure('unreachable', subject, undefined, 'it has no published port and no reachable address');
+  if (!postgres?.endpoint) throw noEndpointError(subject);
   const { classifyPostgresError, openPostgresClient } = await import('./postgres-client.ts');
   const client = openPostgresClient(postgres.endpoint, postgres);
   try {

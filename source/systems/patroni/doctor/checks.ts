@@ -9,7 +9,6 @@ import type { PatroniFacts } from './examined.ts';
 
 const docs = 'https://patroni.readthedocs.io/en/latest';
 
-/** Doctor checks for Patroni's configuration and for leftover states such as maintenance mode or a pending restart. */
 export const patroniChecks: readonly Check[] = [
   {
     id: 'patroni.ttl-rule',

@@ -2,7 +2,7 @@ import { sanitizeLine } from '../../../base/format.ts';
 import type { Access, Engine } from '../../../engine/types.ts';
 import { memberConfig } from '../../find/config.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { failure, socketFailure } from '../../kit/failures.ts';
+import { failure, noEndpointError, socketFailure } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, isFields, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
@@ -45,8 +45,7 @@ type RestFacts = Pick<PatroniFacts, 'config' | 'pendingRestart' | 'timeline' | '
 
 async function readRest(access: Access): Promise<RestFacts> {
   const subject = subjectOf(access.member.name, access.endpoint);
-  if (access.endpoint === null)
-    throw failure('unreachable', subject, undefined, 'it has no published port and no reachable address');
+  if (access.endpoint === null) throw noEndpointError(subject);
   const client = openJsonClient(access.endpoint, access.tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
@@ -70,12 +69,8 @@ async function readRest(access: Access): Promise<RestFacts> {
 /** Returns the reasons for a pending restart. Only Patroni 4 reports them (docs/rest_api.rst, `pending_restart_reason`). */
 function pendingRestartReasonsOf(own: Fields): NonNullable<PatroniFacts['pendingRestart']> {
   const reasons = Object.entries(fieldsOf(own.pending_restart_reason));
-  return Object.fromEntries(
-    reasons.map(([name, reason]) => {
-      const { old_value: before, new_value: after } = fieldsOf(reason);
-      return [name, { old: textOf(before), new: textOf(after) }];
-    }),
-  );
+  const changeOf = ({ old_value, new_value }: Fields) => ({ old: textOf(old_value), new: textOf(new_value) });
+  return Object.fromEntries(reasons.map(([name, reason]) => [name, changeOf(fieldsOf(reason))]));
 }
 
 /** Reads use_pg_rewind from etcd first. The member's file overrides it (docs/patroni_configuration.rst) but rarely sets it. */

@@ -46,11 +46,8 @@ function withoutStandby(drill: Drill, { report }: StackState): Drill {
   const { patroni } = report;
   const slows = drill.breaks.every(({ fault }) => ['delay', 'loss', 'rate'].includes(fault.kind));
   if (!slows || patroni?.syncMode !== 'off' || patroni.members.some((row) => isSyncRole(row.role))) return drill;
-  return {
-    ...drill,
-    does: drill.does.replace('sync standby', 'leader'),
-    breaks: drill.breaks.map((one) =>
-      one.target === 'patroni.sync_standby' ? { ...one, target: 'patroni.leader' as const } : one,
-    ),
-  };
+  const breaks = drill.breaks.map((one) =>
+    one.target === 'patroni.sync_standby' ? { ...one, target: 'patroni.leader' as const } : one,
+  );
+  return { ...drill, does: drill.does.replace('sync standby', 'leader'), breaks };
 }

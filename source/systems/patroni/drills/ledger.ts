@@ -7,7 +7,7 @@ import {
   ledgerAccessOf,
   ledgerRequestTimeoutMs,
 } from '../../kit/drills/ledger-store.ts';
-import { codeOf, failure } from '../../kit/failures.ts';
+import { codeOf, noEndpointError } from '../../kit/failures.ts';
 import { openPostgresClient, type PostgresClient } from '../ask/postgres-client.ts';
 import { withPostgresClient } from '../ask/query-once.ts';
 import { isWritable, markersOn, maxMarkersPerDelete } from '../markers.ts';
@@ -100,12 +100,7 @@ export async function dropLegacyTable(
 
 export function openMemberPostgresClient({ member, postgres }: Access): PostgresClient {
   if (postgres?.endpoint) return openPostgresClient(postgres.endpoint, postgres);
-  throw failure(
-    'unreachable',
-    `Postgres on ${member.name}`,
-    undefined,
-    'it has no published port and no reachable address',
-  );
+  throw noEndpointError(`Postgres on ${member.name}`);
 }
 
 /** Commits a write, which waits until all earlier commits are as durable as the server's settings guarantee. */
