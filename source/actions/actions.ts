@@ -8,7 +8,6 @@ import type {
   ActionContext,
   ActionController,
   ActionDependencies,
-  ActionPreview,
   ActionProgress,
 } from '../systems/kit/types.ts';
 
@@ -18,10 +17,16 @@ export type ActionsOptions = {
   readonly open: () => Promise<{ readonly means: ActionDependencies; readonly close: () => Promise<void> }>;
   /** Loads the actions for the compose file's profiles. */
   readonly more: (means: ActionDependencies) => Promise<readonly Action[]>;
-  /** Returns a sentence explaining why changes are blocked right now, or null if they are allowed. */
+  /** Returns the reason why changes are blocked right now, or null if they are allowed. */
   readonly obstacle: (means: ActionDependencies) => Promise<string | null>;
-  /** Adds an event to the timeline. */
-  readonly tell: (text: string, subject: string | null, level: StackEvent['level']) => void;
+  /** Adds an event to the timeline. `ends` is the text of the `action.started` event that this event concludes. */
+  readonly tell: (
+    text: string,
+    subject: string | null,
+    level: StackEvent['level'],
+    code: string,
+    ends?: string,
+  ) => void;
   /** Epoch ms. */
   readonly now: () => number;
 };
@@ -65,36 +70,34 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     connection?.then(({ close }) => close()).catch(() => {}); // safe to ignore: the connection was only used for reading
   }
   const change = (parts: Partial<ActionProgress>): void => {
-    const now = progress.get();
-    if (now !== null) progress.publish({ ...now, ...parts });
+    const current = progress.get();
+    if (current !== null) progress.publish({ ...current, ...parts });
   };
 
   /** Runs the action and logs its start, steps and result to the timeline. Never rejects. */
   async function perform(action: Action, startOptions: StartOptions, signal: AbortSignal): Promise<void> {
-    const subject =
-      startOptions.targets.length === 1
-        ? (startOptions.targets[0]?.member ?? startOptions.targets[0]?.name ?? null)
-        : null;
-    const what = `${action.label.toLowerCase()} ${namesOf(startOptions.targets)}`.trim();
+    const { targets, preview, choice } = startOptions;
+    const subject = targets.length === 1 ? (targets[0]?.member ?? targets[0]?.name ?? null) : null;
+    const title = `${action.label.toLowerCase()} ${namesOf(targets)}`.trim();
     const say = (text: string): void => {
       change({ steps: [...(progress.get()?.steps ?? []), { at: now(), text }] });
-      tell(text, subject, 'info');
+      tell(text, subject, 'info', 'action.step');
     };
     let hasStarted = false;
     try {
       const result = await withDependencies(async (means) => {
-        const given = await checkPreconditions(means, action, startOptions);
+        const context = await checkPreconditions(means, action, startOptions);
         hasStarted = true;
-        tell(what, subject, 'warning');
-        for (const line of startOptions.preview.kept ?? startOptions.preview.literal) tell(line, subject, 'info');
-        return action.run({ ...given, choice: startOptions.choice, say, signal });
+        tell(title, subject, 'warning', 'action.started');
+        for (const line of preview.kept ?? preview.literal) tell(line, subject, 'info', 'action.command');
+        return action.run({ ...context, choice, say, signal });
       });
-      tell(`${what}: ${result}`, subject, 'good');
+      tell(`${title}: ${result}`, subject, 'good', 'action.finished', title);
       change({ stage: 'done', endedAt: now(), result });
     } catch (error) {
       const result = sanitizeLine(toProblem(error).message);
-      if (hasStarted) tell(`${what} failed: ${result}`, subject, 'bad');
-      else tell(`${what} was not begun: ${result}`, subject, 'info');
+      if (hasStarted) tell(`${title} failed: ${result}`, subject, 'bad', 'action.failed', title);
+      else tell(`${title} was not started: ${result}`, subject, 'info', 'action.not-started');
       change({ stage: 'failed', endedAt: now(), result });
     }
   }
@@ -106,23 +109,23 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     { targets, input, choice, preview }: StartOptions,
   ): Promise<ActionContext> {
     const reason = await obstacle(connected);
-    if (reason !== null) throw new StackError('precondition', reason);
+    if (reason !== null) throw new StackError('precondition.busy', reason);
     const seen = connected.seen();
-    if (seen === null) throw new StackError('precondition', 'the stack has not been looked at yet: try again');
-    const given: ActionContext = { targets, input, seen, means: connected };
+    if (seen === null) throw new StackError('precondition.not-polled', 'the stack has not been polled yet; try again');
+    const context: ActionContext = { targets, input, seen, means: connected };
     for (const target of targets) {
       const why = action.unavailable(target, seen);
-      if (why !== null) throw new StackError('precondition', `${target.name}: ${why}`);
+      if (why !== null) throw new StackError('precondition.action-unavailable', `${target.name}: ${why}`);
     }
-    const fresh = await action.preview(given);
-    if (fresh.refused !== null) throw new StackError('precondition', fresh.refused);
+    const fresh = await action.preview(context);
+    if (fresh.refused !== null) throw new StackError('precondition.action-refused', fresh.refused);
     if (JSON.stringify(fresh) !== JSON.stringify(preview)) {
       change({ fresh });
-      throw stalePreviewError(fresh);
+      const detail = fresh.effects[0] ?? 'review the action again';
+      throw new StackError('precondition.stack-changed', `the stack has changed since the preview: ${detail}`);
     }
-    if (!fresh.choices.some(({ id }) => id === choice))
-      throw new StackError('internal', `no choice is called "${choice}"`);
-    return given;
+    if (!fresh.choices.some(({ id }) => id === choice)) throw new StackError('internal', `unknown choice "${choice}"`);
+    return context;
   }
 
   return {
@@ -135,7 +138,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     progress,
     start(action, startOptions) {
       if (running !== null)
-        throw new StackError('precondition', `${progress.get()?.action.label ?? 'an action'} still runs`);
+        throw new StackError('precondition.busy', `${progress.get()?.action.label ?? 'an action'} is still running`);
       const { id, label, danger } = action;
       const stop = new AbortController();
       const { targets, preview } = startOptions;
@@ -156,7 +159,7 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     },
     async stop() {
       if (running === null) return;
-      running.stop.abort(new StackError('precondition', 'stopped'));
+      running.stop.abort(new StackError('precondition.interrupted', 'interrupted'));
       if (progress.get()?.stage === 'running') change({ stage: 'stopping' });
       await running.ended;
     },
@@ -165,6 +168,3 @@ export function createActions({ table, open, more, obstacle, tell, now }: Action
     },
   };
 }
-
-const stalePreviewError = ({ effects }: ActionPreview): StackError =>
-  new StackError('precondition', `roles have moved since: ${effects[0] ?? 'look again'}`);

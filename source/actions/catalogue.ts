@@ -9,13 +9,13 @@ import { upDownActions } from './stack-up-down.ts';
 /** Loads all actions in menu order, except those generated from the compose file's profiles. */
 export async function loadActionCatalogue(): Promise<readonly Action[]> {
   const all = await loadOperableSystems();
-  const own = sortDependentsFirst(all).map(({ actions }) => actions);
+  const bySystem = sortDependentsFirst(all).map(({ actions }) => actions);
   return [
     ...containerActions,
     ...recreateActions,
-    ...own.flatMap((actions) => actions?.above ?? []),
+    ...bySystem.flatMap((actions) => actions?.above ?? []),
     ...all.map(rollingRestart),
-    ...own.flatMap((actions) => actions?.below ?? []),
+    ...bySystem.flatMap((actions) => actions?.below ?? []),
     ...freezeActions,
     ...upDownActions,
   ];

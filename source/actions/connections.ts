@@ -5,10 +5,7 @@ import type { MemberConnections } from '../systems/kit/connection-parts.ts';
 import type { ConnectionString, Connections } from '../systems/kit/console-types.ts';
 import { loadOperableSystems, type OperableSystem, sortDependentsFirst } from './operable-systems.ts';
 
-/**
- * Returns connection strings that let applications follow the leader across failovers: first those for this machine,
- * then those for containers on the stack's network. Pure.
- */
+/** Returns connection strings that follow the leader: first for this machine, then for the stack's network. Pure. */
 export function connectionStrings(
   systems: readonly OperableSystem[],
   ways: MemberConnections,
@@ -38,8 +35,8 @@ const connectionsInCluster = (
   containers,
   access: access.filter(({ member }) => {
     const own = clusters.filter(({ system }) => system === member.system);
-    const isOf = ({ members }: (typeof own)[number]) => members.some((row) => row.name === member.name);
-    return own.length === 0 || own.some((cluster) => cluster.name === name && isOf(cluster));
+    const hasMember = ({ members }: (typeof own)[number]) => members.some((row) => row.name === member.name);
+    return own.length === 0 || own.some((cluster) => cluster.name === name && hasMember(cluster));
   }),
 });
 
@@ -53,11 +50,7 @@ export function createConnections(dependencies: {
   readonly report: () => Report | null;
 }): Connections {
   let known: { readonly ways: MemberConnections; readonly systems: readonly OperableSystem[] } | null = null;
-  let cached: {
-    readonly known: object;
-    readonly report: Report | null;
-    readonly list: readonly ConnectionString[];
-  } | null = null;
+  let cached: { known: object; report: Report | null; list: readonly ConnectionString[] } | null = null;
   return {
     list() {
       if (known === null) return [];

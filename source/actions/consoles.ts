@@ -3,20 +3,18 @@ import { withoutHost } from '../base/topology.ts';
 import type { RunInteractive, RunSubprocess } from '../engine/run.ts';
 import type { Access, ContainerDetails, Engine } from '../engine/types.ts';
 import type { ConsoleCommand } from '../systems/kit/actions/console.ts';
+import type { MemberConnections } from '../systems/kit/connection-parts.ts';
 import type { ConsoleEnd, ConsoleKind, Consoles, FoundConsole } from '../systems/kit/console-types.ts';
 import type { Target } from '../systems/kit/types.ts';
 import { pollUntil } from '../systems/kit/until.ts';
 import { execArgv, shellCommand, shells } from './console-command.ts';
 import { loadOperableSystems } from './operable-systems.ts';
 
-/** Dependencies of the consoles, connected when the first console is opened. */
+/** Connected lazily, when the first console is opened. */
 export type ConsoleDependencies = {
   readonly engine: Pick<Engine, 'inspect' | 'swarm'> & { readonly control: Pick<Engine['control'], 'command'> };
   /** Returns the members with their connection details, and all containers. Runs discovery again on every call. */
-  readonly survey: () => Promise<{
-    readonly access: readonly Access[];
-    readonly containers: readonly ContainerDetails[];
-  }>;
+  readonly survey: () => Promise<MemberConnections>;
   /** Returns the `docker` or `podman` CLI, pointed at the engine that hosts this container. */
   readonly toolsFor: (containerId: string) => { readonly cli: RunSubprocess; readonly interactive: RunInteractive };
 };
@@ -26,44 +24,40 @@ export function createConsoles(open: () => Promise<ConsoleDependencies>): Consol
   return {
     async find(kind, subject) {
       if (subject.container === null) {
-        throw new StackError('precondition', `${subject.name} has no container of its own; select one, or a member`);
+        throw new StackError(
+          'precondition.no-container',
+          `${subject.name} has no container; select a container or member`,
+        );
       }
       const dependencies = await open();
       const { access, containers } = await dependencies.survey();
       const details = containers.find(({ container }) => container.name === subject.container);
       const running = requireRunning(subject.name, details);
       await checkCli(dependencies.toolsFor(running.container.id).cli);
-      const command = await commandFor(kind, subject, {
-        details: running,
-        access,
-        command: dependencies.engine.control.command,
-      });
-      return consoleOf(dependencies, subject.name, running, command);
+      const lookup = { details: running, access, command: dependencies.engine.control.command };
+      return consoleOf(dependencies, subject.name, running, await commandFor(kind, subject, lookup));
     },
   };
 }
 
 async function checkCli(cli: RunSubprocess): Promise<void> {
   const { exitCode } = await cli(['--version'], { timeoutMs: 5_000 });
-  if (exitCode === 127) {
-    throw new StackError(
-      'precondition',
-      'a console takes the docker or the podman command, and neither is installed here',
-    );
-  }
+  if (exitCode !== 127) return;
+  throw new StackError('precondition.no-cli', 'a console requires the docker or podman command; install one of them');
 }
 
 /** Returns `details` if the container is running. @throws StackError `not-running`, with a hint on how to fix it */
 function requireRunning(name: string, details: ContainerDetails | undefined): ContainerDetails {
   const state = details?.container.state ?? 'missing';
   if (details !== undefined && state === 'running') return details;
-  const remedies: Readonly<Partial<Record<typeof state, string>>> = {
-    missing: 'has no container now; P starts the profile that it belongs to',
-    paused: 'is paused; S unpauses it',
-    restarting: 'is restarting; try again when it runs',
+  const hints: Readonly<Partial<Record<typeof state, string>>> = {
+    missing: 'has no container; press P to start its profile',
+    paused: 'is paused; press S to unpause it',
+    restarting: 'is restarting; try again once it is running',
     removing: 'is being removed',
   };
-  throw new StackError('not-running', `no console: ${name} ${remedies[state] ?? 'is stopped; S starts it'}`);
+  const hint = hints[state] ?? 'is stopped; press S to start it';
+  throw new StackError('not-running.console', `cannot open a console: ${name} ${hint}`);
 }
 
 type ConsoleLookup = {
@@ -82,28 +76,23 @@ async function commandFor(
   );
   const own = (await loadOperableSystems()).find((one) => one.system === member?.member.system);
   if (kind !== 'shell' && (member === undefined || own?.console === undefined)) {
-    throw new StackError('precondition', `${name} is no database; e opens a shell in it`);
+    throw new StackError('precondition.not-a-database', `${name} is not a database; press e to open a shell in it`);
   }
   const wanted = [kind === 'cluster' ? own?.clusterConsole : undefined, own?.console].filter(
     (one) => one !== undefined,
   );
-  const { shell, found } = await detectPrograms(
-    details.container.id,
-    wanted.flatMap(({ clients }) => clients),
-    command,
-  );
+  const programs = wanted.flatMap(({ clients }) => clients);
+  const { shell, found } = await detectPrograms(details.container.id, programs, command);
   if (kind === 'shell' || member === undefined) {
     if (shell !== null) return shellCommand(shell);
-    throw new StackError('precondition', `the image of ${name} has no shell (${details.container.image})`);
+    throw new StackError('precondition.no-shell', `the image of ${name} has no shell (${details.container.image})`);
   }
   for (const { clients, command: commandOf } of wanted) {
     const client = clients.find((program) => found.has(program));
     if (client !== undefined) return commandOf({ access: member, details, client, shell });
   }
-  throw new StackError(
-    'precondition',
-    `the image of ${name} has no ${own?.console?.clients[0]}; o has what a client of yours connects with`,
-  );
+  const hint = 'press o for connection strings to use with your own client';
+  throw new StackError('precondition.no-client', `the image of ${name} has no ${own?.console?.clients[0]}; ${hint}`);
 }
 
 /** Detects the shell and the `wanted` programs in a container: with one script, or without a shell by running each. */
@@ -146,7 +135,7 @@ function consoleOf(
     const { state, exitCode } = now.container;
     if (state === 'running' || state === 'paused')
       return now.container.startedAt === startedAt ? null : 'was restarted';
-    return exitCode === null || exitCode === 0 ? 'stopped' : `ended with exit status ${exitCode}`;
+    return exitCode === null || exitCode === 0 ? 'stopped' : `exited with status ${exitCode}`;
   };
 
   const end = async (exitCode: number, tookMs: number): Promise<ConsoleEnd> => {
@@ -155,11 +144,11 @@ function consoleOf(
     const pollOptions = {
       everyMs: 50,
       deadlineMs: exitCode === killedExitCode ? 1_500 : 0,
-      what: 'the container to end',
+      what: 'the container exits',
     };
     const why = await pollUntil(describeContainerExit, pollOptions).catch(() => null);
     if (why !== null) return { said: `${title} ended: the container ${why}`, unread: false };
-    const ended = `${title} ended with exit status ${exitCode}`;
+    const ended = `${title} exited with status ${exitCode}`;
     if (command.ownStatus) return { said: ended, unread: true };
     // A shell exits with the status of the last command, so report it only if the user had no time to type one.
     return tookMs < immediateExitMs ? { said: ended, unread: true } : { said: null, unread: false };

@@ -12,13 +12,13 @@ export function requireContainerState(states: readonly ContainerState[]) {
   return (target: Target, seen: StackState): string | null => {
     const state = containerRow(target, seen)?.state ?? 'missing';
     if (states.includes(state)) return null;
-    return state === 'missing' ? 'its container is gone: recreate it' : `it is ${state}`;
+    return state === 'missing' ? 'the container is missing; recreate it' : `the container is ${state}`;
   };
 }
 
 /** Returns the target's container name, which the engine API accepts in place of an id. */
 export const targetContainerName = ({ container, name }: Target): string => container ?? name;
-const apiCall = (what: string) => (target: Target) => [`POST /containers/${targetContainerName(target)}/${what}`];
+const apiCall = (verb: string) => (target: Target) => [`POST /containers/${targetContainerName(target)}/${verb}`];
 
 const stop: ContainerOperation = {
   verb: 'stop',
@@ -35,7 +35,7 @@ export const restartOperation: ContainerOperation = {
   literal: apiCall('restart'),
   does: (target, { means }) => means.engine.control.restart(targetContainerName(target)),
   done: 'restarted',
-  begins: 'restarts',
+  begins: 'is restarting',
 };
 const pause: ContainerOperation = {
   verb: 'pause',
@@ -46,22 +46,20 @@ const pause: ContainerOperation = {
   done: 'paused',
 };
 
-/** Builds `preview` and `run` for an action that stops, pauses or restarts containers. */
-const disruptiveAction = (taking: ContainerOperation): Pick<Action, 'preview' | 'run'> => ({
-  preview: (given) => previewContainerOperation(taking, given),
-  run: (running) => runContainerOperation(taking, running),
+const disruptiveAction = (operation: ContainerOperation): Pick<Action, 'preview' | 'run'> => ({
+  preview: (given) => previewContainerOperation(operation, given),
+  run: (running) => runContainerOperation(operation, running),
 });
 
 /** Builds `preview` and `run` for start or unpause. These cause no downtime; each target is awaited until healthy. */
-function resumingAction(what: 'start' | 'unpause', done: string): Pick<Action, 'preview' | 'run'> {
+function resumingAction(verb: 'start' | 'unpause', done: string): Pick<Action, 'preview' | 'run'> {
+  const limit = `up to ${healthyTimeoutMs / 1_000} s`;
   return {
     preview: async ({ targets }: ActionContext) =>
       previewOf({
-        effects: [
-          `${namesOf(targets)}: awaited until healthy, ${healthyTimeoutMs / 1_000} s at most${targets.length > 1 ? ' each' : ''}.`,
-        ],
-        literal: targets.flatMap(apiCall(what)),
-        choices: [{ id: 'go', label: what }],
+        effects: [`Waits ${limit}${targets.length > 1 ? ' each' : ''} for ${namesOf(targets)} to become healthy.`],
+        literal: targets.flatMap(apiCall(verb)),
+        choices: [{ id: 'go', label: verb }],
       }),
     async run(running: ActionRunContext) {
       const { targets, means, say, signal } = running;
@@ -69,7 +67,7 @@ function resumingAction(what: 'start' | 'unpause', done: string): Pick<Action, '
       // Start all targets before waiting: an etcd or Patroni member that starts alone waits for its peers.
       for (const target of targets) {
         signal.throwIfAborted();
-        await means.engine.control[what](targetContainerName(target));
+        await means.engine.control[verb](targetContainerName(target));
         say(`${target.name} ${done}`);
       }
       for (const target of targets) {
@@ -95,7 +93,7 @@ export const containerActions: readonly Action[] = [
     ...base,
     id: 'container.restart',
     label: 'Restart',
-    does: 'Stops and starts the container and waits until it is healthy; several one after the other.',
+    does: 'Restarts the container and waits until it is healthy. Several containers restart one at a time.',
     danger: 'disrupts',
     unavailable: requireContainerState(['running', 'restarting']),
     ...disruptiveAction(restartOperation),
@@ -104,7 +102,7 @@ export const containerActions: readonly Action[] = [
     ...base,
     id: 'container.stop',
     label: 'Stop',
-    does: 'Stops the container in good order; who leads can switch over first.',
+    does: 'Stops the container gracefully. A leader can switch over first.',
     danger: 'disrupts',
     unavailable: requireContainerState(['running', 'restarting']),
     ...disruptiveAction(stop),
@@ -113,7 +111,7 @@ export const containerActions: readonly Action[] = [
     ...base,
     id: 'container.pause',
     label: 'Pause',
-    does: 'Freezes the processes of the container: it keeps its connections and answers nobody.',
+    does: "Freezes the container's processes. Its connections stay open, but it does not answer.",
     danger: 'disrupts',
     unavailable: requireContainerState(['running']),
     ...disruptiveAction(pause),
@@ -122,9 +120,9 @@ export const containerActions: readonly Action[] = [
     ...base,
     id: 'container.unpause',
     label: 'Unpause',
-    does: 'Lets the processes of the container go on.',
+    does: "Resumes the container's frozen processes.",
     danger: 'safe',
     unavailable: requireContainerState(['paused']),
-    ...resumingAction('unpause', 'goes on'),
+    ...resumingAction('unpause', 'unpaused'),
   },
 ];

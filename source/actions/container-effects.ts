@@ -5,7 +5,7 @@ import { cancelChoice } from '../systems/kit/preview.ts';
 import type { ActionChoice, ActionPreview, StackState, Target } from '../systems/kit/types.ts';
 import type { OperableSystem } from './operable-systems.ts';
 
-/** Describes the impact of taking the targets down (affected members, downtime) and the choices offered to the user. */
+/** Describes the impact of taking the targets down, and the choices offered to the user. */
 export function describeOutageEffects(
   away: MemberOutage,
   targets: readonly Target[],
@@ -20,8 +20,8 @@ export function describeOutageEffects(
   });
   const effects = [
     ...impacts.flatMap(({ effects: some }) => some),
-    ...(others.length === 0 ? [] : [`${list(others.map(({ name }) => name))}: what it serves stops meanwhile.`]),
-    ...(targets.length > 1 ? ['One after the other: those nobody waits for first, who leads last.'] : []),
+    ...(others.length === 0 ? [] : [`${list(others.map(({ name }) => name))}: unavailable to clients while down.`]),
+    ...(targets.length > 1 ? ['The containers go down one at a time: least critical first, the leader last.'] : []),
   ];
   return { effects, choices: choicesFor(away, impacts) };
 }
@@ -30,10 +30,10 @@ type SystemImpact = { readonly effects: readonly string[]; readonly breaks: bool
 
 function choicesFor({ verb }: MemberOutage, impacts: readonly SystemImpact[]): readonly ActionChoice[] {
   const anyway = { id: 'anyway', label: `${verb} anyway` };
-  const first = { id: 'handover', label: `switch over first, then ${verb}` };
+  const switchFirst = { id: 'handover', label: `switch over first, then ${verb}` };
   const handsOver = impacts.some((one) => one.handsOver);
-  if (impacts.some(({ breaks }) => breaks)) return [cancelChoice, ...(handsOver ? [first] : []), anyway];
-  return handsOver ? [first, anyway] : [{ id: 'go', label: verb }];
+  if (impacts.some(({ breaks }) => breaks)) return [cancelChoice, ...(handsOver ? [switchFirst] : []), anyway];
+  return handsOver ? [switchFirst, anyway] : [{ id: 'go', label: verb }];
 }
 
 function systemEffects(
@@ -46,12 +46,12 @@ function systemEffects(
   const { report } = seen;
   // Members that restart one at a time are never down simultaneously.
   const together = away.passing ? names.slice(0, 1) : names;
-  const outage = breaks(respondingMembers(system, seen).filter((name) => !together.includes(name)).length, away, seen);
-  if (outage !== null) {
+  const failure = breaks(respondingMembers(system, seen).filter((name) => !together.includes(name)).length, away, seen);
+  if (failure !== null) {
     const dependencyLossImpact = all.flatMap((one) =>
       one.standsOn.includes(system) && report[one.system] != null ? (one.bereft?.(seen) ?? []) : [],
     );
-    return { effects: [`${[outage, ...dependencyLossImpact].join(': ')}.`], breaks: true, handsOver: false };
+    return { effects: [`${[failure, ...dependencyLossImpact].join('; ')}.`], breaks: true, handsOver: false };
   }
   const leader = leadership?.leader(report) ?? null;
   if (leadership === undefined || leader === null || !names.includes(leader)) {

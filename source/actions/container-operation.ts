@@ -11,36 +11,36 @@ import { loadOperableSystems, type OperableSystem } from './operable-systems.ts'
 /** An operation that takes containers down, or restarts them, one at a time. */
 export type ContainerOperation = MemberOutage & {
   /** Returns the API calls or commands for one target, as shown in the preview. */
-  readonly literal: (target: Target, given: Pick<ActionContext, 'seen' | 'means'>) => readonly string[];
+  readonly literal: (target: Target, context: Pick<ActionContext, 'seen' | 'means'>) => readonly string[];
   readonly does: (target: Target, running: ActionRunContext) => Promise<void>;
   /** Past participle for messages, such as `stopped` or `restarted`. */
   readonly done: string;
-  /** Progress text logged when a slow operation starts, such as `restarts`. */
+  /** Progress text logged when a slow operation starts, such as `is restarting`. */
   readonly begins?: string;
 };
 
 export async function previewContainerOperation(
   operation: ContainerOperation,
-  given: ActionContext,
+  context: ActionContext,
 ): Promise<ActionPreview> {
-  const { targets, seen } = given;
+  const { targets, seen } = context;
   const all = await loadOperableSystems();
   const { effects, choices } = describeOutageEffects(operation, targets, seen, all);
   const ordered = sortForShutdown(targets, seen, leadershipIn(all));
-  const names = ordered.map((target) => memberOfTarget(target, seen)?.name ?? target.name);
-  const going = operation.passing ? { without: [], before: names } : { without: names, before: [] };
+  const names = namesIn(ordered, seen);
+  const exclusions = operation.passing ? { without: [], before: names } : { without: names, before: [] };
   const literal = ordered.flatMap((target) => {
     const leadership = leadershipHeldBy(target, seen, all);
     const first =
       leadership === null || !choices.some(({ id }) => id === 'handover')
         ? []
-        : switchoverCommands(leadership, going, seen).map((text) =>
-            operation.always ? text : `${text}   # when switched over first`,
+        : switchoverCommands(leadership, exclusions, seen).map((text) =>
+            operation.always ? text : `${text}   # only if switching over first`,
           );
-    return [...first, ...operation.literal(target, given)];
+    return [...first, ...operation.literal(target, context)];
   });
-  const waitSubject = targets.length > 1 ? 'Each is awaited' : 'It is awaited';
-  const waits = operation.passing ? [`${waitSubject} until it is healthy, ${healthyTimeoutMs / 1_000} s at most.`] : [];
+  const which = targets.length > 1 ? 'each container' : 'the container';
+  const waits = operation.passing ? [`Waits up to ${healthyTimeoutMs / 1_000} s for ${which} to become healthy.`] : [];
   return previewOf({ effects: [...effects, ...waits], literal, choices });
 }
 
@@ -119,7 +119,7 @@ const namesIn = (targets: readonly Target[], seen: StackState): readonly string[
   targets.map((target) => memberOfTarget(target, seen)?.name ?? target.name);
 
 function abortedError({ done }: ContainerOperation, completed: readonly Target[], left: readonly Target[]): StackError {
-  const first = completed.length === 0 ? 'nothing was done' : `${namesOf(completed)} ${done}`;
-  const rest = left.length === 0 ? '' : `; ${namesOf(left)} left as ${left.length === 1 ? 'it was' : 'they were'}`;
-  return new StackError('precondition', `stopped: ${first}${rest}`);
+  const first = completed.length === 0 ? 'nothing was changed' : `${namesOf(completed)} ${done}`;
+  const rest = left.length === 0 ? '' : `; ${namesOf(left)} ${left.length === 1 ? 'was' : 'were'} not ${done}`;
+  return new StackError('precondition.interrupted', `interrupted: ${first}${rest}`);
 }

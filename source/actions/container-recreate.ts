@@ -9,10 +9,7 @@ import { type ContainerOperation, previewContainerOperation, runContainerOperati
 /** Imported lazily, because the action table is loaded before the first frame is drawn. */
 const importComposeRunner = () => import('../systems/kit/actions/by-compose.ts');
 
-const recreateArgs = (service: string): readonly string[] => [
-  ...['up', '--detach', '--no-build', '--force-recreate'],
-  service,
-];
+const recreateArgs = (service: string): string[] => ['up', '--detach', '--no-build', '--force-recreate', service];
 
 const serviceOf = (target: Target, seen: StackState): string | null => containerRow(target, seen)?.service ?? null;
 
@@ -29,7 +26,7 @@ const recreate: ContainerOperation = {
     await runComposeCommand(means, [...args, ...noDepsFlag], { what: `recreating ${target.name}`, signal });
   },
   done: 'recreated',
-  begins: 'is recreated',
+  begins: 'is being recreated',
 };
 
 /** Returns the name of the engine's CLI; both take the same arguments. */
@@ -46,10 +43,8 @@ const remove: ContainerOperation = {
   ],
   async does(target, { means, seen, signal }) {
     if (isRunning(target, means.seen() ?? seen)) await means.engine.control.stop(targetContainerName(target));
-    await (await importComposeRunner()).runEngineCli(means, ['rm', targetContainerName(target)], {
-      what: `removing ${target.name}`,
-      signal,
-    });
+    const { runEngineCli } = await importComposeRunner();
+    await runEngineCli(means, ['rm', targetContainerName(target)], { what: `removing ${target.name}`, signal });
   },
   done: 'removed',
 };
@@ -57,54 +52,50 @@ const remove: ContainerOperation = {
 const isRunning = (target: Target, seen: StackState): boolean =>
   ['running', 'restarting'].includes(containerRow(target, seen)?.state ?? 'missing');
 
-async function previewWithDataLoss(operation: ContainerOperation, given: ActionContext): Promise<ActionPreview> {
+async function previewWithDataLoss(operation: ContainerOperation, context: ActionContext): Promise<ActionPreview> {
   const [{ servicesWithoutDataVolume, withDataLossWarning, withWarning }, preview, all] = await Promise.all([
     import('./data-loss.ts'),
-    previewContainerOperation(operation, given),
-    given.means.containers(),
+    previewContainerOperation(operation, context),
+    context.means.containers(),
   ]);
-  const names = given.targets.map(targetContainerName);
+  const names = context.targets.map(targetContainerName);
   // Compose cannot recreate one replica: `up --force-recreate` takes a service.
-  const services = operation === recreate ? given.targets.map((target) => serviceOf(target, given.seen)) : [];
-  const siblings = given.seen.report.containers.filter(
+  const services = operation === recreate ? context.targets.map((target) => serviceOf(target, context.seen)) : [];
+  const siblings = context.seen.report.containers.filter(
     ({ name, service, replica }) => replica !== undefined && services.includes(service) && !names.includes(name),
   );
   const affected = [...names, ...siblings.map(({ name }) => name)];
   const containers = withReplicaNames(all).filter(({ container }) => affected.includes(container.name));
   const warning = `${list(siblings.map(displayName))} will be recreated at the same time: Compose recreates all replicas of a service.`;
-  const whole = siblings.length === 0 ? preview : withWarning(preview, warning);
-  return withDataLossWarning(whole, servicesWithoutDataVolume(containers, { inherits: operation === recreate }));
+  const warned = siblings.length === 0 ? preview : withWarning(preview, warning);
+  return withDataLossWarning(warned, servicesWithoutDataVolume(containers, { inherits: operation === recreate }));
 }
 
-async function previewRemove(given: ActionContext): Promise<ActionPreview> {
-  const preview = await previewWithDataLoss(remove, given);
-  const kept = 'The container and what was written in it are gone; its volumes stay, and recreating it brings it back.';
-  return { ...preview, effects: [...preview.effects, kept] };
+async function previewRemove(context: ActionContext): Promise<ActionPreview> {
+  const preview = await previewWithDataLoss(remove, context);
+  const note = 'The container and the files in it are deleted. Its volumes are kept, and Recreate brings it back.';
+  return { ...preview, effects: [...preview.effects, note] };
 }
+
+const base = { scope: 'container', system: null, many: true, ask: null } as const;
 
 export const recreateActions: readonly Action[] = [
   {
+    ...base,
     id: 'container.recreate',
     label: 'Recreate',
-    does: 'Makes the container anew by the compose file, on the volumes that it has, and waits until it is healthy.',
-    scope: 'container',
-    system: null,
+    does: 'Recreates the container from the compose file, keeps its volumes, and waits until it is healthy.',
     danger: 'disrupts',
-    many: true,
-    ask: null,
-    unavailable: (target, seen) => (serviceOf(target, seen) === null ? 'no Compose service made it' : null),
-    preview: (given) => previewWithDataLoss(recreate, given),
+    unavailable: (target, seen) => (serviceOf(target, seen) === null ? 'it was not created by Compose' : null),
+    preview: (context) => previewWithDataLoss(recreate, context),
     run: (running) => runContainerOperation(recreate, running),
   },
   {
+    ...base,
     id: 'container.remove',
     label: 'Remove',
-    does: 'Stops and removes the container; its volumes stay.',
-    scope: 'container',
-    system: null,
+    does: 'Stops and removes the container. Its volumes are kept.',
     danger: 'destroys',
-    many: true,
-    ask: null,
     unavailable: requireContainerState(['running', 'restarting', 'exited', 'created', 'dead']),
     preview: previewRemove,
     run: (running) => runContainerOperation(remove, running),

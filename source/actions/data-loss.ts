@@ -25,7 +25,7 @@ const hasData = (details: ContainerDetails): boolean =>
 export function withDataLossWarning(preview: ActionPreview, lost: readonly string[]): ActionPreview {
   if (lost.length === 0) return preview;
   const [has, its] = lost.length === 1 ? ['has', 'its'] : ['have', 'their'];
-  return withWarning(preview, `${list(lost)} ${has} no volume for ${its} data, which is gone then.`);
+  return withWarning(preview, `${list(lost)} ${has} no volume for ${its} data, so the data will be lost.`);
 }
 
 /** Adds an effect that the user may not expect, and makes cancelling the default choice. */

@@ -12,7 +12,7 @@ export type OperableSystem = Operations & {
   readonly holdsData: boolean;
 };
 
-/** Loads the operations of every system, in registry order. They are loaded together with the menus. */
+/** Loads the operations of every system, in registry order. */
 export const loadOperableSystems = (): Promise<readonly OperableSystem[]> =>
   Promise.all(
     Object.entries<System>(systems).map(async ([system, { title, standsOn = [], writes, operations }]) => ({
@@ -33,6 +33,6 @@ export async function loadDumpOperations(): Promise<Dump & { readonly system: Na
   const [first] = (await loadOperableSystems()).flatMap(({ system, dump }) =>
     dump === undefined ? [] : [{ system, ...dump }],
   );
-  if (first === undefined) throw new StackError('internal', 'no system has a dump');
+  if (first === undefined) throw new StackError('internal', 'no system supports dumps');
   return first;
 }

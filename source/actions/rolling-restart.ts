@@ -3,14 +3,7 @@ import type { SystemName } from '../base/topology.ts';
 import { clusterReasons } from '../systems/kit/actions/health.ts';
 import { memberTarget } from '../systems/kit/actions/targets.ts';
 import { refusedPreview } from '../systems/kit/preview.ts';
-import type {
-  Action,
-  ActionContext,
-  ActionPreview,
-  ActionRunContext,
-  StackState,
-  Target,
-} from '../systems/kit/types.ts';
+import type { Action, ActionContext, ActionRunContext, StackState, Target } from '../systems/kit/types.ts';
 import { restartOperation } from './container-actions.ts';
 import { type ContainerOperation, previewContainerOperation, runContainerOperation } from './container-operation.ts';
 import type { OperableSystem } from './operable-systems.ts';
@@ -24,21 +17,20 @@ const memberTargets = (system: SystemName, seen: StackState): readonly Target[] 
 /** Explains why the cluster is not fully healthy, or returns null. A rolling restart needs every member as a spare. */
 function unhealthyReason(system: SystemName, seen: StackState): string | null {
   const cluster = seen.report[system] ?? null;
-  if (cluster === null) return 'the stack has none';
+  if (cluster === null) return 'the stack has no such cluster';
   const unresponsive = cluster.members.filter(({ reading }) => reading !== 'ok').map(({ name }) => name);
-  if (unresponsive.length > 0)
-    return `${list(unresponsive)} ${unresponsive.length === 1 ? 'does' : 'do'} not answer: mend that first`;
+  if (unresponsive.length > 0) return `${list(unresponsive)} did not answer; fix that first`;
   const [why] = clusterReasons(system, seen);
   if (why !== undefined) return why;
   const [firstReason] = seen.report.verdict.reasons.filter((reason) => reason.system === system);
   return firstReason?.text ?? null;
 }
 
-async function preview({ system, title }: SystemIdentity, given: ActionContext): Promise<ActionPreview> {
-  const why = unhealthyReason(system, given.seen);
-  if (why !== null) return refusedPreview(`${title} is not whole: ${why}`);
-  const targets = memberTargets(system, given.seen);
-  const shown = await previewContainerOperation(rollingOperation, { ...given, targets });
+async function preview({ system, title }: SystemIdentity, context: ActionContext): ReturnType<Action['preview']> {
+  const why = unhealthyReason(system, context.seen);
+  if (why !== null) return refusedPreview(`${title} is not fully healthy: ${why}`);
+  const targets = memberTargets(system, context.seen);
+  const shown = await previewContainerOperation(rollingOperation, { ...context, targets });
   // A rolling restart always switches over first; only a single-member cluster gets a downtime warning.
   const choiceId = shown.choices.some(({ id }) => id === 'handover') ? 'handover' : 'go';
   return { ...shown, choices: [{ id: choiceId, label: 'restart one by one' }] };
@@ -57,13 +49,13 @@ type SystemIdentity = Pick<OperableSystem, 'system' | 'title'>;
 export const rollingRestart = ({ system, title }: SystemIdentity): Action => ({
   id: `${system}.rolling-restart`,
   label: 'Rolling restart',
-  does: `Restarts every ${title} container, one by one and awaited; who leads hands over first and is the last.`,
+  does: `Restarts the ${title} containers one at a time, waiting for each. A leader switches over and restarts last.`,
   scope: 'cluster',
   system,
   danger: 'disrupts',
   many: false,
   ask: null,
   unavailable: (_target, seen) => unhealthyReason(system, seen),
-  preview: (given) => preview({ system, title }, given),
+  preview: (context) => preview({ system, title }, context),
   run: (running) => run(system, running),
 });

@@ -20,7 +20,7 @@ async function previewPause({ seen }: ActionContext): Promise<ActionPreview> {
   const pauseEffects = (await loadOperableSystems()).flatMap((system) => system.asleep ?? []);
   return previewOf({
     effects: [
-      `All ${plural(inState('running', seen).length, 'container')} freeze: connections stay open, and nobody answers.`,
+      `Freezes ${plural(inState('running', seen).length, 'container')}. Connections stay open but get no answer.`,
       ...pauseEffects.map(({ before }) => before(seen)),
     ],
     literal: inState('running', seen).map(({ name }) => `POST /containers/${name}/pause`),
@@ -32,7 +32,7 @@ async function previewResume({ seen }: ActionContext): Promise<ActionPreview> {
   const pauseEffects = (await loadOperableSystems()).flatMap((system) => system.asleep ?? []).toReversed();
   return previewOf({
     effects: [
-      'etcd goes on first, then the databases, then the Sentinels and the application; awaited until everything is ok.',
+      'Resumes etcd, then the databases, then the Sentinels and the application, and waits until the stack is healthy.',
       `${pauseEffects.map(({ after }) => after).join('; ')}.`,
     ],
     literal: inState('paused', seen)
@@ -46,15 +46,13 @@ async function pauseStack({ means, seen, say, signal }: ActionRunContext): Promi
   const rows = inState('running', means.seen() ?? seen);
   for (const [index, { name }] of rows.entries()) {
     if (signal.aborted) {
-      throw new StackError(
-        'precondition',
-        `stopped: ${index} of ${rows.length} containers are paused; resume the stack`,
-      );
+      const message = `interrupted after pausing ${index} of ${plural(rows.length, 'container')}; use Resume stack to undo`;
+      throw new StackError('precondition.interrupted', message);
     }
     await means.engine.control.pause(name);
   }
   say(`${plural(rows.length, 'container')} paused`);
-  return `the stack is paused: ${plural(rows.length, 'container')}`;
+  return `the stack is paused (${plural(rows.length, 'container')})`;
 }
 
 async function resumeStack(running: ActionRunContext): Promise<string> {
@@ -64,7 +62,7 @@ async function resumeStack(running: ActionRunContext): Promise<string> {
   for (const { name } of rows) await means.engine.control.unpause(name);
   say(`${plural(rows.length, 'container')} resumed`);
   await waitForStackHealthy(running, Date.now());
-  return `the stack goes on: ${plural(rows.length, 'container')}`;
+  return `the stack is running again (${plural(rows.length, 'container')})`;
 }
 
 const base = { scope: 'stack', system: null, many: false, ask: null } as const;
@@ -74,9 +72,9 @@ export const freezeActions: readonly Action[] = [
     ...base,
     id: 'stack.pause',
     label: 'Pause stack',
-    does: 'Freezes every container of the stack, so that it costs no processor time; memory stays taken.',
+    does: 'Freezes every container of the stack. The stack then uses no CPU but keeps its memory.',
     danger: 'disrupts',
-    unavailable: (_target, seen) => (inState('running', seen).length > 0 ? null : 'no container runs'),
+    unavailable: (_target, seen) => (inState('running', seen).length > 0 ? null : 'no container is running'),
     preview: previewPause,
     run: pauseStack,
   },
@@ -84,7 +82,7 @@ export const freezeActions: readonly Action[] = [
     ...base,
     id: 'stack.resume',
     label: 'Resume stack',
-    does: 'Lets every paused container go on and waits until the stack is ok.',
+    does: 'Unpauses every paused container and waits until the stack is healthy.',
     danger: 'safe',
     unavailable: (_target, seen) => (inState('paused', seen).length > 0 ? null : 'no container is paused'),
     preview: previewResume,

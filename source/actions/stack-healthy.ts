@@ -8,7 +8,7 @@ const healthyTimeoutMs = 180_000;
 /** Waits for an ok verdict on a snapshot taken after `since` (epoch ms). @throws StackError `timeout`, with the reason */
 export async function waitForStackHealthy({ means, signal }: ActionRunContext, since: number): Promise<void> {
   const recoveryChecks = (await loadOperableSystems()).flatMap(({ asleep }) => asleep?.dazed ?? []);
-  const waitOptions = { deadlineMs: healthyTimeoutMs, what: 'everything is ok', signal };
+  const waitOptions = { deadlineMs: healthyTimeoutMs, what: 'the stack is healthy', signal };
   try {
     await means.until(
       ({ snapshot, report }) =>
@@ -20,6 +20,6 @@ export async function waitForStackHealthy({ means, signal }: ActionRunContext, s
   } catch (error) {
     const reason = means.seen()?.report.verdict.reasons[0]?.text;
     if (!(error instanceof StackError) || error.kind !== 'timeout' || reason === undefined) throw error;
-    throw new StackError('timeout', `${error.message}: ${reason}`, { cause: error });
+    throw new StackError(error.code, `${error.message}: ${reason}`, { cause: error });
   }
 }

@@ -22,26 +22,23 @@ const importComposeRunner = () => import('../systems/kit/actions/by-compose.ts')
 
 const base = { scope: 'stack', system: null, many: false, ask: null } as const;
 
-/** Returns the stopped containers to `start`, and the services whose missing containers Compose must `make`. */
-function findStopped({ report }: StackState): {
-  readonly start: readonly ContainerRow[];
-  readonly make: readonly string[];
-} {
+/** Returns the stopped containers to `start`, and the services whose missing containers Compose must `create`. */
+function findStopped({ report }: StackState): { start: readonly ContainerRow[]; create: readonly string[] } {
   const start = report.containers.filter(({ state }) => ['exited', 'created', 'dead'].includes(state));
-  const make = report.containers.flatMap(({ state, service }) =>
+  const create = report.containers.flatMap(({ state, service }) =>
     state === 'missing' && service !== null ? [service] : [],
   );
-  return { start, make };
+  return { start, create };
 }
 
 function previewUp({ seen }: ActionContext): ActionPreview {
-  const { start, make } = findStopped(seen);
-  const names = [...start.map(displayName), ...make];
+  const { start, create } = findStopped(seen);
+  const names = [...start.map(displayName), ...create];
   return previewOf({
-    effects: [`${list(names)} ${names.length === 1 ? 'starts' : 'start'}; awaited until everything is ok.`],
+    effects: [`Starts ${list(names)} and waits until the stack is healthy.`],
     literal: [
       ...start.map(({ name }) => `POST /containers/${name}/start`),
-      ...(make.length === 0 ? [] : [`docker compose ${composeStartArgs(make).join(' ')}`]),
+      ...(create.length === 0 ? [] : [`docker compose ${composeStartArgs(create).join(' ')}`]),
     ],
     choices: [{ id: 'go', label: 'start' }],
   });
@@ -49,29 +46,24 @@ function previewUp({ seen }: ActionContext): ActionPreview {
 
 async function up(running: ActionRunContext): Promise<string> {
   const { means, seen, say, signal } = running;
-  const { start, make } = findStopped(means.seen() ?? seen);
+  const { start, create } = findStopped(means.seen() ?? seen);
   // Start all containers before waiting: an etcd or Patroni member that starts alone waits for its peers.
   for (const container of start) {
     signal.throwIfAborted();
     await means.engine.control.start(container.name);
     say(`${displayName(container)} started`);
   }
-  if (make.length > 0) {
-    await (await importComposeRunner()).runComposeCommand(means, composeStartArgs(make), {
-      what: `making ${list(make)}`,
-      signal,
-    });
-    say(`${list(make)} made and started`);
+  if (create.length > 0) {
+    const { runComposeCommand } = await importComposeRunner();
+    await runComposeCommand(means, composeStartArgs(create), { what: `creating ${list(create)}`, signal });
+    say(`${list(create)} created and started`);
   }
   await waitForStackHealthy(running, Date.now());
-  return `${plural(start.length + make.length, 'container')} started, everything is ok`;
+  return `${plural(start.length + create.length, 'container')} started; the stack is healthy`;
 }
 
 /** Returns commands that remove the observe containers, which hold the stack's network. `metrics` then exits itself. */
-async function observeTeardownCommands({
-  engine,
-  project,
-}: ActionDependencies): Promise<readonly (readonly string[])[]> {
+async function observeTeardownCommands({ engine, project }: ActionDependencies): Promise<string[][]> {
   const names = (await engine.list())
     .filter(({ container, labels }) => container.project === observeProjectOf(project) && observerLabel in labels)
     .map(({ container }) => container.name)
@@ -89,11 +81,9 @@ async function previewDown({ seen, means }: ActionContext): Promise<ActionPrevie
   const observe = await observeTeardownCommands(means);
   const preview = previewOf({
     effects: [
-      `All ${plural(count, 'container')} are stopped and removed: nothing answers until the next "up". Volumes${lost.length === 0 ? ', and so the data,' : ''} stay.`,
-      ...(hasNonCore
-        ? [`Leadership moves to ${list(core)} first, and the others stop: so any profile can start from there.`]
-        : []),
-      ...(observe.length === 0 ? [] : ['Observe ends with it; what Prometheus has stored stays.']),
+      `Stops and removes ${plural(count, 'container')}. The stack is down until the next "up". Volumes${lost.length === 0 ? ' and their data' : ''} are kept.`,
+      ...(hasNonCore ? [`Leadership first moves to ${list(core)}, so that any profile can be started later.`] : []),
+      ...(observe.length === 0 ? [] : ['"paws-top observe" is stopped too. The Prometheus data is kept.']),
     ],
     literal: [...observe, ['compose', ...downArgs]].map((args) => `docker ${args.join(' ')}`),
     choices: [{ id: 'go', label: 'take it down' }],
@@ -115,17 +105,16 @@ async function down(running: ActionRunContext): Promise<string> {
     await Promise.all(nonCore.map(({ container }) => means.engine.control.stop(container.id)));
   } catch (error) {
     if (signal.aborted || !(error instanceof StackError)) throw error;
-    say(`leadership was not moved first: ${error.message}`);
+    say(`could not move leadership before stopping: ${error.message}`);
   }
   signal.throwIfAborted();
   const count = (means.seen() ?? seen).report.containers.filter(({ state }) => state !== 'missing').length;
-  for (const args of await observeTeardownCommands(means)) await runEngineCli(means, args, { what: 'ending observe' });
+  for (const args of await observeTeardownCommands(means))
+    await runEngineCli(means, args, { what: 'stopping observe' });
   await runComposeCommand(means, downArgs, { what: 'taking the stack down' });
-  const left = await means.containers();
-  if (left.length > 0) {
-    throw new StackError('rejected', `still there: ${list(left.map(({ container }) => container.name))}`);
-  }
-  return `${plural(count, 'container')} removed; volumes stay`;
+  const left = (await means.containers()).map(({ container }) => container.name);
+  if (left.length > 0) throw new StackError('rejected.containers-remain', `could not remove ${list(left)}`);
+  return `${plural(count, 'container')} removed; volumes are kept`;
 }
 
 export const upDownActions: readonly Action[] = [
@@ -133,23 +122,23 @@ export const upDownActions: readonly Action[] = [
     ...base,
     id: 'stack.up',
     label: 'Start stopped',
-    does: 'Starts everything of the present profile that is stopped or gone, and waits until the stack is ok.',
+    does: 'Starts all stopped or missing containers of the current profile and waits until the stack is healthy.',
     danger: 'safe',
     unavailable(_target, seen) {
-      const { start, make } = findStopped(seen);
-      return start.length + make.length > 0 ? null : 'nothing is stopped';
+      const { start, create } = findStopped(seen);
+      return start.length + create.length > 0 ? null : 'no container is stopped';
     },
-    preview: async (given) => previewUp(given),
+    preview: async (context) => previewUp(context),
     run: up,
   },
   {
     ...base,
     id: 'stack.down',
     label: 'Take down',
-    does: 'Stops and removes every container of the stack; volumes stay.',
+    does: 'Stops and removes every container of the stack. Volumes are kept.',
     danger: 'destroys',
     unavailable: (_target, { report }) =>
-      report.containers.some(({ state }) => state !== 'missing') ? null : 'nothing is there',
+      report.containers.some(({ state }) => state !== 'missing') ? null : 'the stack has no containers',
     preview: previewDown,
     run: down,
   },

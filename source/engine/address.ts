@@ -31,7 +31,8 @@ export function sshTarget(address: string): { login: readonly string[]; host: st
   const [whole, user, name, ipv6 = '', port, path = '/'] = form.exec(address.replaceAll('%40', '@')) ?? [];
   // The error omits the address because it may contain a password.
   if (whole === undefined || Number(port) > 65_535) {
-    throw new StackError('usage', 'an engine over ssh is ssh://[user@]host[:port][/socket], without a password');
+    const expected = 'ssh://[user@]host[:port][/socket], without a password';
+    throw new StackError('usage.invalid-engine-address', `invalid ssh address: expected ${expected}`);
   }
   const login = [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', port])];
   return { login, host: name ?? ipv6, socket: path === '/' ? null : path };
@@ -41,7 +42,7 @@ export function sshTarget(address: string): { login: readonly string[]; host: st
 export type EngineCandidate = {
   /** `unix:///var/run/docker.sock`, `ssh://ann@host`, `tcp://host:2375`, `https://host:2376`, `npipe:////./pipe/docker_engine`. */
   readonly address: string;
-  /** `--host`, `DOCKER_HOST`, `context NAME`, `usual place`. */
+  /** `--host`, `DOCKER_HOST`, `context NAME`, `default`. */
   readonly source: string;
   /** Folder with ca.pem, cert.pem and key.pem; null without TLS. */
   readonly certificates: string | null;
@@ -56,15 +57,11 @@ export type EngineSearchContext = {
 };
 
 /**
- * Returns the engine addresses to try, in order. An explicitly configured address is the only one tried, because
- * silently showing a different engine is worse than failing. Precedence follows the docker CLI (docker/cli
- * cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, currentContext), then the default sockets of Docker and
- * Podman.
+ * Returns the engine addresses to try: a configured one alone (silently showing another engine is worse than failing),
+ * else the default sockets. Precedence as in docker/cli cli/command/cli.go: --host, DOCKER_HOST, DOCKER_CONTEXT, config.
  */
-export function engineCandidates(
-  host: string | null,
-  { env, home, uid, read }: EngineSearchContext,
-): EngineCandidate[] {
+export function engineCandidates(host: string | null, search: EngineSearchContext): EngineCandidate[] {
+  const { env, home, uid } = search;
   const named = host ?? (env.DOCKER_HOST || null);
   if (named !== null) {
     const wantsTls = (env.DOCKER_TLS_VERIFY ?? '') !== '';
@@ -73,20 +70,20 @@ export function engineCandidates(
     const certificates = address.startsWith('https://') ? folder : null;
     return [{ address, source: host === null ? 'DOCKER_HOST' : '--host', certificates }];
   }
-  const context = contextCandidate({ env, home, uid, read });
+  const context = contextCandidate(search);
   return context === null ? defaultSockets(env, home, uid) : [context];
 }
 
 /** The endpoint of the current context (docker/cli cli/context/store: folders are named by the SHA-256 of the name). */
 function contextCandidate({ env, home, read }: EngineSearchContext): EngineCandidate | null {
   const folder = env.DOCKER_CONFIG || join(home, '.docker');
-  const name = env.DOCKER_CONTEXT || stringAt(parse(read(join(folder, 'config.json'))), ['currentContext']);
+  const name = env.DOCKER_CONTEXT || jsonStringAt(read(join(folder, 'config.json')), ['currentContext']);
   if (name === null || name === '' || name === 'default') return null;
   const digest = createHash('sha256').update(name).digest('hex');
-  const meta = parse(read(join(folder, 'contexts', 'meta', digest, 'meta.json')));
-  const host = stringAt(meta, ['Endpoints', 'docker', 'Host']);
+  const meta = read(join(folder, 'contexts', 'meta', digest, 'meta.json'));
+  const host = jsonStringAt(meta, ['Endpoints', 'docker', 'Host']);
   if (host === null) {
-    throw new StackError('no-engine', `the Docker context "${name}" does not exist; "docker context ls" lists them`);
+    throw new StackError('no-engine.unknown-context', `unknown Docker context "${name}"; see "docker context ls"`);
   }
   const certificates = join(folder, 'contexts', 'tls', digest, 'docker');
   const secured = read(join(certificates, 'cert.pem')) !== null;
@@ -104,14 +101,10 @@ function defaultSockets(env: EngineSearchContext['env'], home: string, uid: numb
     // A Podman machine on macOS, where TMPDIR is private to each user.
     ...(env.TMPDIR?.includes('/var/folders/') ? [join(env.TMPDIR, 'podman', 'podman-machine-default-api.sock')] : []),
   ];
-  return [...new Set(sockets)].map((path) => ({
-    address: `unix://${path}`,
-    source: 'usual place',
-    certificates: null,
-  }));
+  return [...new Set(sockets)].map((path) => ({ address: `unix://${path}`, source: 'default', certificates: null }));
 }
 
-/** Validates and normalizes an engine address. @throws StackError `usage` if the address is invalid */
+/** @throws StackError `usage` if the address is invalid */
 function normalize(text: string, wantsTls: boolean): string {
   const value = text.trim();
   if (/^(unix|npipe):\/\/./.test(value)) return value;
@@ -122,29 +115,18 @@ function normalize(text: string, wantsTls: boolean): string {
   }
   const url = URL.parse(value.includes('://') ? value : `tcp://${value}`);
   if (url === null || url.hostname === '' || !['tcp:', 'http:', 'https:'].includes(url.protocol)) {
-    throw new StackError(
-      'usage',
-      `"${value}" is no engine address; allowed are unix:///path, ssh://user@host, tcp://host:port, http://host:port and https://host:port`,
-    );
+    const expected = 'unix:///path, ssh://user@host, tcp://host:port, http://host:port or https://host:port';
+    throw new StackError('usage.invalid-engine-address', `invalid engine address "${value}": expected ${expected}`);
   }
   const secured = wantsTls || url.protocol === 'https:' || url.port === '2376';
   return `${secured ? 'https' : 'tcp'}://${url.hostname}:${url.port || (secured ? '2376' : '2375')}`;
 }
 
-function parse(text: string | null): unknown {
-  if (text === null) return null;
+function jsonStringAt(json: string | null, path: readonly string[]): string | null {
   try {
-    return JSON.parse(text);
+    const value: unknown = path.reduce((parent, key) => parent?.[key], JSON.parse(json ?? 'null'));
+    return typeof value === 'string' ? value : null;
   } catch {
     return null;
   }
-}
-
-function stringAt(value: unknown, path: readonly string[]): string | null {
-  let current = value;
-  for (const key of path) {
-    if (typeof current !== 'object' || current === null) return null;
-    current = (current as Record<string, unknown>)[key];
-  }
-  return typeof current === 'string' ? current : null;
 }

@@ -16,9 +16,8 @@ type OpenFile = { read(): string; close(): void };
 export type CgroupFiles = { read(): RawUsage; close(): void };
 
 /**
- * Opens a container's usage files: cgroup v1 or v2, and /proc/PID/net/dev. Returns null if a file is missing or
- * /proc/PID does not belong to the container (the engine is remote or the process has exited). `root` replaces `/` in
- * tests.
+ * Opens a container's usage files: cgroup v1 or v2, and /proc/PID/net/dev. Returns null if a file is missing or /proc/PID
+ * is not the container's (the engine is remote or the process has exited). `root` replaces `/` in tests.
  */
 export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | null {
   const opened: OpenFile[] = [];
@@ -27,13 +26,16 @@ export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | n
     opened.push(file);
     return file;
   };
+  const close = () => {
+    for (const file of opened) file.close();
+  };
   try {
-    const read = reader(id, pid, root, open);
-    if (read !== null) return { read, close: () => closeAll(opened) };
+    const read = createReader(id, pid, root, open);
+    if (read !== null) return { read, close };
   } catch {
     // A file is missing or unreadable; the caller falls back to the engine API.
   }
-  closeAll(opened);
+  close();
   return null;
 }
 
@@ -43,7 +45,7 @@ export function openCgroup(id: string, pid: number, root = '/'): CgroupFiles | n
  */
 export function outOfMemoryKills(id: string, pid: number, root = '/'): number | null {
   try {
-    const { paths, pathOf } = groupsOf(pid, root);
+    const { paths, pathOf } = locateCgroups(pid, root);
     const isCgroupV1 = paths.get('memory')?.includes(id);
     if (!isCgroupV1 && !paths.get('')?.includes(id)) return null;
     const path = isCgroupV1 ? pathOf('memory', 'memory.oom_control') : pathOf('', 'memory.events');
@@ -54,29 +56,30 @@ export function outOfMemoryKills(id: string, pid: number, root = '/'): number | 
   }
 }
 
-/** Locates the control groups of a process. */
-function groupsOf(pid: number, root: string) {
+function locateCgroups(pid: number, root: string) {
   const paths = cgroupPaths(readFileSync(join(root, `proc/${pid}/cgroup`), 'utf8'));
   const mounts = cgroupMounts(readFileSync(join(root, 'proc/self/mountinfo'), 'utf8'));
   const pathOf = (controller: string, name: string): string => {
     const [mount, path] = [mounts.get(controller), paths.get(controller)];
     if (mount === undefined || path === undefined) throw Object.assign(new Error(), { code: 'ENOENT' });
-    return join(root, mount.point, within(mount.root, path), name);
+    return join(root, mount.point, relativeTo(mount.root, path), name);
   };
   return { paths, pathOf };
 }
 
-function reader(id: string, pid: number, root: string, open: (path: string) => OpenFile): (() => RawUsage) | null {
-  const { paths, pathOf } = groupsOf(pid, root);
+function createReader(
+  id: string,
+  pid: number,
+  root: string,
+  open: (path: string) => OpenFile,
+): (() => RawUsage) | null {
+  const { paths, pathOf } = locateCgroups(pid, root);
   const file = (controller: string, name: string) => open(pathOf(controller, name));
   const net = open(join(root, `proc/${pid}/net/dev`));
   const network = () => networkBytes(net.read());
   if (paths.get('memory')?.includes(id)) {
-    const [cpu, memory, stat] = [
-      file('cpuacct', 'cpuacct.usage'),
-      file('memory', 'memory.usage_in_bytes'),
-      file('memory', 'memory.stat'),
-    ];
+    const cpu = file('cpuacct', 'cpuacct.usage');
+    const [memory, stat] = [file('memory', 'memory.usage_in_bytes'), file('memory', 'memory.stat')];
     return () => ({
       cpuNs: Number(cpu.read()),
       memoryBytes: withoutCache(Number(memory.read()), parseStatField(stat.read(), 'total_inactive_file')),
@@ -120,9 +123,8 @@ export function cgroupMounts(text: string): Map<string, { point: string; root: s
   return mounts;
 }
 
-function within(root: string, path: string): string {
-  return root !== '/' && path.startsWith(`${root}/`) ? path.slice(root.length) : path;
-}
+const relativeTo = (root: string, path: string): string =>
+  root !== '/' && path.startsWith(`${root}/`) ? path.slice(root.length) : path;
 
 /** Reads a value from lines of the form `name number`; null if no line has that name. */
 export function parseStatField(text: string, name: string): number | null {
@@ -154,7 +156,3 @@ function openFile(path: string): OpenFile {
 }
 /** Safe to share because reads are synchronous. memory.stat is about 1.5 kB; net/dev is 120 bytes per interface. */
 const buffer = Buffer.allocUnsafe(16 * 1024);
-
-function closeAll(files: readonly OpenFile[]): void {
-  for (const file of files) file.close();
-}

@@ -12,12 +12,13 @@ import type { SshConnection } from './ssh/connection.ts';
 
 /** Creates a Docker client. Options that docker-modem would take from DOCKER_HOST are all set, even if to undefined. */
 export function createDockerClient({ address, certificates }: EngineCandidate, tunnel: SshConnection | null): Docker {
+  const unset = { host: undefined, port: undefined, socketPath: undefined };
   const client = (options: object, agent: Agent): Docker =>
-    new Docker({ host: undefined, port: undefined, socketPath: undefined, ...options, agent: opaque(agent) } as object);
+    new Docker({ ...unset, ...options, agent: uninspectable(agent) } as object);
   const pipe = /^(?:unix|npipe|ssh):\/\/(.*)$/.exec(address)?.[1];
   if (pipe !== undefined) {
     const agent =
-      tunnel === null ? toSocket(async () => pipe, 4) : toSocket(async () => (await tunnel.open()).socket, 16);
+      tunnel === null ? socketAgent(async () => pipe, 4) : socketAgent(async () => (await tunnel.open()).socket, 16);
     return client({ protocol: 'http', socketPath: pipe }, agent);
   }
   const target = { host: engineHostOf(address), port: new URL(address).port || '443', pathPrefix: '/' };
@@ -28,10 +29,8 @@ export function createDockerClient({ address, certificates }: EngineCandidate, t
     (name) => readTextOrNull(join(certificates ?? '', `${name}.pem`)) ?? undefined,
   );
   // A TLS proxy that requires a client certificate, such as socat, may reject a resumed session.
-  return client(
-    { ...target, ca, cert, key, protocol: 'https' },
-    new TlsAgent({ ...keepAliveOptions, maxCachedSessions: 0 }),
-  );
+  const tlsAgent = new TlsAgent({ ...keepAliveOptions, maxCachedSessions: 0 });
+  return client({ ...target, ca, cert, key, protocol: 'https' }, tlsAgent);
 }
 
 /** Environment that points the docker and podman CLIs at this engine. They reject `https://` and would log in again for ssh. */
@@ -46,7 +45,7 @@ export async function clientEnvironment(
   return { DOCKER_HOST: host, CONTAINER_HOST: host, DOCKER_CONTEXT: '', ...tls };
 }
 
-function toSocket(path: () => Promise<string>, maxFreeSockets: number): Agent {
+function socketAgent(path: () => Promise<string>, maxFreeSockets: number): Agent {
   return Object.assign(new Agent({ keepAlive: true, maxFreeSockets }), {
     createConnection(_: unknown, done: (error: unknown, socket?: Socket) => void): undefined {
       path()
@@ -74,6 +73,6 @@ export async function connectUnixSocket(path: string): Promise<Socket> {
  * Hides the agent from `util.inspect`. docker-modem inspects every request at full depth for an unused debug message,
  * and through the agent that traverses all sockets: about 20 ms per call with 16 open sockets.
  */
-function opaque(agent: Agent): Agent {
+function uninspectable(agent: Agent): Agent {
   return Object.assign(agent, { [inspect.custom]: () => 'Agent' });
 }

@@ -17,9 +17,8 @@ const pingTimeoutMs = 3000;
 const versionTimeoutMs = 20_000;
 
 /**
- * Connects to the first engine that responds: --host, DOCKER_HOST, the current Docker context, then the default sockets
- * of Docker and Podman. @throws StackError `no-engine` listing the addresses tried, `not-permitted` explaining how to
- * get access to the socket, or `usage` for an invalid address
+ * Connects to the first of the `engineCandidates` that responds.
+ * @throws StackError `no-engine` listing the addresses tried, `not-permitted` with a fix, or `usage` for a bad address
  */
 export async function connectEngine({ host, env }: Options): Promise<Engine> {
   const path = membersFilePathOf(host);
@@ -63,33 +62,28 @@ type FailedConnection = { readonly candidate: EngineCandidate; readonly error: S
 async function connect(candidate: EngineCandidate, env: Options['env']): Promise<Engine> {
   const { address } = candidate;
   if (address.startsWith('unix://') && !existsSync(address.slice('unix://'.length))) {
-    throw new StackError('no-engine', 'no such socket');
+    throw new StackError('no-engine', 'socket not found');
   }
-  const line = address.startsWith('ssh://')
+  const tunnel = address.startsWith('ssh://')
     ? (await import('./ssh/connection.ts')).getSshConnection(address, env)
     : null;
-  const ssh = line && { line, far: (await line.open()).far };
-  const docker = createDockerClient(candidate, line);
+  const ssh = tunnel && { line: tunnel, far: (await tunnel.open()).far };
+  const docker = createDockerClient(candidate, tunnel);
   const requestedAt = performance.now();
   const deadlineMs = await getBytes(docker, { what: 'ping', path: '/_ping', deadlineMs: pingTimeoutMs }, 1024).then(
     () => versionTimeoutMs,
     (error: StackError) => {
       if (error.kind === 'rejected') return pingTimeoutMs; // a socket proxy may allow only some API paths
       if (ssh === null || error.kind !== 'closed') throw error;
-      throw new StackError('no-engine', 'ssh gets there, but no engine runs, or its sshd allows no forwarding');
+      const message = 'the ssh login succeeded, but no engine is running there or sshd does not allow forwarding';
+      throw new StackError('no-engine.ssh-no-engine', message);
     },
   );
   // The ping took two round trips: one to connect and one for the request.
   const roundTripMs = (performance.now() - requestedAt) / 2;
   const [versionResponse, info] = await Promise.all([
     getJson(docker, { what: 'version', path: '/version', deadlineMs }),
-    getJson(docker, { what: 'info', path: '/info', deadlineMs }) as Promise<
-      EngineInfoResponse & {
-        SecurityOptions?: string[] | null;
-        Rootless?: boolean;
-        Swarm?: { NodeID?: string; ControlAvailable?: boolean };
-      }
-    >,
+    getJson(docker, { what: 'info', path: '/info', deadlineMs }) as Promise<EngineInfoResponse>,
   ]);
   const version = toVersion(versionResponse);
   const location = await locateEngine(docker, address, info, ssh);
@@ -103,7 +97,7 @@ async function connect(candidate: EngineCandidate, env: Options['env']): Promise
     // Podman 4.3 reports this only in its own `Rootless` field.
     rootless: info.Rootless ?? info.SecurityOptions?.some((option) => option.includes('rootless')) ?? false,
     version: async () => version,
-    clientEnvironment: () => clientEnvironment(candidate, line),
+    clientEnvironment: () => clientEnvironment(candidate, tunnel),
   });
 }
 
@@ -112,30 +106,29 @@ function toConnectError(tried: readonly FailedConnection[]): StackError {
   if (denied !== undefined) return notPermitted(denied);
   const [first] = tried;
   if (first?.candidate.address.startsWith('ssh://')) {
-    return new StackError('no-engine', `${first.candidate.address}: ${reasonOf(first.error)}`);
+    const code = first.error.kind === 'no-engine' ? first.error.code : 'no-engine';
+    return new StackError(code, `${first.candidate.address}: ${reasonOf(first.error)}`);
   }
   const engineAddresses = tried.map(({ candidate, error }) => {
-    const source = candidate.source === 'usual place' ? '' : ` from ${candidate.source}`;
+    const source = candidate.source === 'default' ? '' : ` from ${candidate.source}`;
     return `${candidate.address}${source} (${reasonOf(error)})`;
   });
-  const advice =
-    tried.length === 1 ? 'start it, or name another with --host' : 'start Docker or Podman, or name one with --host';
-  return new StackError('no-engine', `no container engine answers at ${engineAddresses.join(', ')}: ${advice}`, {
-    cause: tried[0]?.error,
-  });
+  const advice = `start ${tried.length === 1 ? 'the engine' : 'Docker or Podman'}, or select another engine with --host`;
+  const message = `cannot connect to a container engine at ${engineAddresses.join(', ')}; ${advice}`;
+  return new StackError('no-engine', message, { cause: first?.error });
 }
 
 function notPermitted({ candidate: { address }, error }: FailedConnection): StackError {
   const advice = address.includes('podman')
-    ? 'run as root, or start your own with "systemctl --user start podman.socket"'
-    : 'add yourself to its group with "sudo usermod -aG docker $USER", then log in again';
-  return new StackError('not-permitted', `${address} is there but closed to you: ${advice}`, { cause: error });
+    ? 'run as root, or start a rootless Podman with "systemctl --user start podman.socket"'
+    : 'add yourself to the docker group with "sudo usermod -aG docker $USER", then log in again';
+  return new StackError('not-permitted.socket', `permission denied on ${address}; ${advice}`, { cause: error });
 }
 
 /** Returns a short reason for the list of addresses tried. */
 function reasonOf(error: StackError): string {
   const code = (error.cause as { code?: string } | undefined)?.code;
-  if (code === 'ECONNREFUSED') return 'nobody listens';
+  if (code === 'ECONNREFUSED') return 'connection refused';
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN') return 'unknown host';
   if (error.kind === 'timeout') return 'no answer';
   return error.kind === 'no-engine' ? (code ?? error.message) : error.message;

@@ -32,20 +32,13 @@ export function dockerControl(docker: Docker): ContainerControl {
   }
 
   return {
-    kill: async (id, signal = 'SIGKILL') => {
-      await post('kill container', pathOf(id, '/kill'), { query: { signal }, deadlineMs: killTimeoutMs });
-    },
+    kill: async (id, signal = 'SIGKILL') =>
+      void (await post('kill container', pathOf(id, '/kill'), { query: { signal }, deadlineMs: killTimeoutMs })),
     stop: (id, graceS) => withGrace('stop', id, graceS),
-    start: async (id) => {
-      await post('start container', pathOf(id, '/start'), { deadlineMs: killTimeoutMs });
-    },
+    start: async (id) => void (await post('start container', pathOf(id, '/start'), { deadlineMs: killTimeoutMs })),
     restart: (id, graceS) => withGrace('restart', id, graceS),
-    pause: async (id) => {
-      await post('pause container', pathOf(id, '/pause'));
-    },
-    unpause: async (id) => {
-      await post('unpause container', pathOf(id, '/unpause'));
-    },
+    pause: async (id) => void (await post('pause container', pathOf(id, '/pause'))),
+    unpause: async (id) => void (await post('unpause container', pathOf(id, '/unpause'))),
     networksOf: async (id) => toNetworkSettings(await inspect(id)),
     disconnect: async (id, network) => {
       const body = { Container: id, Force: false };
@@ -78,10 +71,8 @@ export function dockerControl(docker: Docker): ContainerControl {
         const query = { stream: true, stdout: true, stderr: true };
         const attach = { method: 'POST', what: 'attach to helper', path: pathOf(Id, '/attach'), query } as const;
         const output = textOf('run helper', await sendForStream(docker, { ...attach, deadlineMs }), helperTimeoutMs);
-        const ended = post('wait for helper', pathOf(Id, '/wait'), {
-          query: { condition: 'next-exit' },
-          deadlineMs: helperTimeoutMs,
-        });
+        const waitOptions = { query: { condition: 'next-exit' }, deadlineMs: helperTimeoutMs };
+        const ended = post('wait for helper', pathOf(Id, '/wait'), waitOptions);
         ended.catch(() => {}); // awaited below, unless the start fails
         output.catch(() => {});
         await post('start helper', pathOf(Id, '/start'), { deadlineMs: killTimeoutMs });
@@ -94,13 +85,8 @@ export function dockerControl(docker: Docker): ContainerControl {
     },
 
     command: async (id, argv, { user } = {}) => {
-      const create = {
-        AttachStdout: true,
-        AttachStderr: true,
-        Tty: false,
-        Cmd: argv,
-        ...(user === undefined ? {} : { User: user }),
-      };
+      const streams = { AttachStdout: true, AttachStderr: true, Tty: false };
+      const create = { ...streams, Cmd: argv, ...(user === undefined ? {} : { User: user }) };
       const what = `run ${argv[0]} in container`;
       const { Id = '' } = (await post(what, pathOf(id, '/exec'), { body: create })) as { Id?: string };
       const path = `/exec/${encodeURIComponent(Id)}`;
@@ -128,13 +114,13 @@ const orphanedAfterMs = 1_500;
 function toNetworkSettings(raw: RawInspect): readonly NetworkSettings[] {
   const shortId = (raw.Id ?? '').slice(0, 12);
   // Podman does not report whether an address is static, so the current address is always restored.
-  const kept = (address: string | undefined) => (isPodmanInspect(raw) && address) || null;
+  const podmanAddress = (address: string | undefined) => (isPodmanInspect(raw) && address) || null;
   return Object.entries(raw.NetworkSettings?.Networks ?? {})
     .filter(([network]) => network !== 'host' && network !== 'none')
     .map(([network, endpoint]) => ({
       network,
-      ipv4: endpoint?.IPAMConfig?.IPv4Address || kept(endpoint?.IPAddress),
-      ipv6: endpoint?.IPAMConfig?.IPv6Address || kept(endpoint?.GlobalIPv6Address),
+      ipv4: endpoint?.IPAMConfig?.IPv4Address || podmanAddress(endpoint?.IPAddress),
+      ipv6: endpoint?.IPAMConfig?.IPv6Address || podmanAddress(endpoint?.GlobalIPv6Address),
       aliases: [...new Set(endpoint?.Aliases)].filter((alias) => alias !== shortId),
       links: endpoint?.Links ?? [],
     }));
@@ -158,12 +144,12 @@ function asNotRunning(error: unknown, what: string): unknown {
   const cause = error instanceof StackError ? (error.cause as { json?: { message?: string } } | undefined) : undefined;
   const engineMessage = cause?.json?.message ?? '';
   if (!/is not paused|is not running|already paused|container state improper/i.test(engineMessage)) return error;
-  return new StackError('not-running', `the container does not run (${what})`, { cause });
+  return new StackError('not-running', `the container is not running (${what})`, { cause });
 }
 
 /** Collects stdout and stderr in arrival order. On timeout, destroys the stream and rejects. */
-function textOf(what: string, stream: Readable, withinMs: number): Promise<string> {
-  return withEngineTimeout(what, withinMs, async (signal) => {
+function textOf(what: string, stream: Readable, timeoutMs: number): Promise<string> {
+  return withEngineTimeout(what, timeoutMs, async (signal) => {
     signal.addEventListener('abort', () => stream.destroy(), { once: true });
     return readFramedOutput(stream, outputLimit);
   });

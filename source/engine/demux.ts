@@ -29,11 +29,11 @@ export function demuxExecStream(
     while (pending.length >= 8) {
       const end = 8 + pending.readUInt32BE(4);
       if (pending.length < end) return;
-      const wanted = pending[0] === 1;
+      const isStdout = pending[0] === 1;
       const payload = pending.subarray(8, end);
       pending = pending.subarray(end);
-      if (wanted && payload.length > 0 && !duplex.push(payload)) connection.pause();
-      if (!wanted) onStderr?.(payload);
+      if (isStdout && payload.length > 0 && !duplex.push(payload)) connection.pause();
+      if (!isStdout) onStderr?.(payload);
     }
   });
   connection.on('end', () => {

@@ -77,9 +77,7 @@ export function toDetails(raw: RawInspect): ContainerDetails {
       memoryLimitBytes: raw.HostConfig?.Memory || null,
       ...(raw.HostConfig?.NetworkMode ? { network: raw.HostConfig.NetworkMode } : {}),
     },
-    argv: [raw.Path, ...(raw.Args ?? [])].filter(
-      (argument) => typeof argument === 'string' && argument !== '',
-    ) as string[],
+    argv: [raw.Path, ...(raw.Args ?? [])].filter((arg): arg is string => typeof arg === 'string' && arg !== ''),
     env: toEnv(raw.Config?.Env ?? []),
     labels,
     hostname: raw.Config?.Hostname ?? '',
@@ -103,32 +101,19 @@ export function projectOf(labels: Labels): string | null {
 }
 
 function serviceOf(labels: Labels): string | null {
-  return (
-    (isCreatedByCompose(labels) && labels['com.docker.compose.service']) || labels['io.podman.compose.service'] || null
-  );
+  const compose = isCreatedByCompose(labels) ? labels['com.docker.compose.service'] : undefined;
+  return compose || labels['io.podman.compose.service'] || null;
 }
 
 /** Checks the container number, because `docker run` of a Compose-built image inherits its project and service labels. */
-function isCreatedByCompose(labels: Labels): boolean {
-  return labels['com.docker.compose.container-number'] !== undefined;
-}
+const isCreatedByCompose = (labels: Labels): boolean => labels['com.docker.compose.container-number'] !== undefined;
 
 /** Keeps Docker's states and translates Podman's (libpod/define/containerstate.go). */
 function toState(status: string): ContainerState {
-  const known: Record<string, ContainerState> = {
-    created: 'created',
-    configured: 'created',
-    initialized: 'created',
-    running: 'running',
-    stopping: 'running',
-    paused: 'paused',
-    restarting: 'restarting',
-    removing: 'removing',
-    exited: 'exited',
-    stopped: 'exited',
-    dead: 'dead',
-  };
-  return known[status.toLowerCase()] ?? 'dead';
+  const name = status.toLowerCase();
+  const docker = ['created', 'running', 'paused', 'restarting', 'removing', 'exited'] as const;
+  const podman = { configured: 'created', initialized: 'created', stopping: 'running', stopped: 'exited' } as const;
+  return docker.find((state) => state === name) ?? podman[name as keyof typeof podman] ?? 'dead';
 }
 
 /** Detects Podman, whose response mimics Docker's except for the container's file paths (seen with 4.3 and 5.4). */

@@ -28,7 +28,6 @@ type EngineConnectionInfo = Pick<
   'address' | 'local' | 'machine' | 'node' | 'rootless' | 'version' | 'clientEnvironment'
 >;
 
-/** Implements `Engine` on top of a dockerode client. */
 export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): Engine {
   const { address, local, rootless } = connection;
   let known: ReadonlyMap<string, ContainerDetails> = new Map();
@@ -66,7 +65,7 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
   async function list(): Promise<readonly ContainerDetails[]> {
     const call = { what: 'list containers', path: '/containers/json', query: { all: 1 }, deadlineMs };
     const summaries = await getJson(docker, call);
-    if (!Array.isArray(summaries)) throw new StackError('garbage', 'the engine answered list containers with no list');
+    if (!Array.isArray(summaries)) throw new StackError('garbage', 'the engine sent an invalid container list');
     const waiting = (summaries as Summary[]).values();
     const found: ContainerDetails[] = [];
     const worker = async () => {
@@ -142,25 +141,22 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
     for (let links = 0; links < 4; links++) {
       const call = { what: 'read file', path: `/containers/${id}/archive`, query: { path: wanted }, deadlineMs };
       const entry = firstEntry(await getBytes(docker, call, fileLimit + 8 * 512));
-      if (entry === null) throw new StackError('rejected', `${path} in the container is no file`);
+      if (entry === null) throw new StackError('rejected.not-a-file', `${path} in the container is not a file`);
       if (entry.kind === 'file') {
-        if (entry.size > fileLimit) throw new StackError('rejected', `${path} in the container is larger than 1 MiB`);
+        if (entry.size > fileLimit) throw tooLargeError(path);
         return entry.content.toString();
       }
       wanted = new URL(entry.target, `file://${wanted}`).pathname;
     }
-    throw new StackError('rejected', `${path} in the container is a loop of links`);
+    throw new StackError('rejected.symlink-loop', `too many levels of symbolic links at ${path} in the container`);
   }
 
   async function listFolder(id: string, path: string): Promise<readonly string[]> {
     // The trailing slash follows a link to the folder.
     const query = { path: path.replace(/\/*$/, '/') };
-    const archive = await getBytes(
-      docker,
-      { what: 'list folder', path: `/containers/${id}/archive`, query, deadlineMs },
-      fileLimit,
-    );
-    if (archive.length >= fileLimit) throw new StackError('rejected', `${path} in the container is larger than 1 MiB`);
+    const call = { what: 'list folder', path: `/containers/${id}/archive`, query, deadlineMs };
+    const archive = await getBytes(docker, call, fileLimit);
+    if (archive.length >= fileLimit) throw tooLargeError(path);
     return namesInFolder(archive);
   }
 
@@ -191,9 +187,8 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
       const known = local && !rootless && pid !== null ? await readProcessTree(pid) : null;
       if (known !== null) return known;
       const path = `/containers/${encodeURIComponent(id)}/top`;
-      return toProcesses(
-        await getJson(docker, { what: 'list processes', path, query: { ps_args: processColumns }, deadlineMs }),
-      );
+      const query = { ps_args: processColumns };
+      return toProcesses(await getJson(docker, { what: 'list processes', path, query, deadlineMs }));
     },
     listening: async (container) => parseListeningPorts(await socketsOf(container, local ? null : control.command)),
     peers: async (container) => peersIn(await socketsOf(container, local ? null : control.command)),
@@ -217,7 +212,9 @@ export function dockerEngine(docker: Docker, connection: EngineConnectionInfo): 
 }
 /** Error kinds that mean the engine connection failed, rather than the request for one container. */
 const connectionErrorKinds = new Set<ProblemKind>(['closed', 'no-engine', 'not-permitted']);
-const streamLostMessage = 'the event stream of the engine was lost';
+const streamLostMessage = "lost the connection to the engine's event stream";
+const tooLargeError = (path: string): StackError =>
+  new StackError('rejected.file-too-large', `${path} in the container is larger than 1 MiB`);
 
 /** Formats epoch ms as the engine API expects: `1795492703.274`. */
 const toApiTimestamp = (ms: number): string => (ms / 1_000).toFixed(3);
@@ -238,14 +235,14 @@ function fromSummary({ Id = '', Names, Image = '', State = '', Labels }: Summary
 /** Parses the engine's time (`2026-11-23T18:31:04.123456789Z`) from GET /info into epoch ms. */
 function toTime(response: unknown): number {
   const at = Date.parse(String((response as { SystemTime?: unknown } | null)?.SystemTime));
-  if (Number.isNaN(at)) throw new StackError('garbage', 'the engine does not tell the time');
+  if (Number.isNaN(at)) throw new StackError('garbage', 'the engine did not report its system time');
   return at;
 }
 
 /** Formats the response of GET /version as `Docker 20.10.24` or `Podman 5.2.1`. */
 export function toVersion(response: unknown): string {
   const { Version, Components } = (response ?? {}) as { Version?: unknown; Components?: { Name?: string }[] | null };
-  if (typeof Version !== 'string') throw new StackError('garbage', 'what answers there is no container engine');
+  if (typeof Version !== 'string') throw new StackError('garbage', 'the server is not a container engine');
   const podman = Components?.some(({ Name }) => Name?.startsWith('Podman')) ?? false;
   return `${podman ? 'Podman' : 'Docker'} ${Version.split('+', 1)[0]}`;
 }

@@ -12,7 +12,7 @@ export async function readEnvFile(path: string, given: Variables): Promise<Recor
   const entries = [...envEntries(text, given)].map((entry) => {
     if ('value' in entry) return [entry.name, entry.value];
     const encoding = text.includes('\0') ? ': save the file as UTF-8' : '';
-    throw new StackError('usage', `${path}, line ${entry.line}: ${entry.problem}${encoding}`);
+    throw new StackError('usage.invalid-env-file', `${path}, line ${entry.line}: ${entry.problem}${encoding}`);
   });
   return Object.fromEntries(entries);
 }
@@ -45,11 +45,7 @@ function* envEntries(text: string, given: Variables): Generator<EnvEntry> {
     const start = line;
     const key = take(/(?:export\s+)?([\p{L}\p{N}_.[\]-]*)[^\S\n]*(?:([=:])[^\S\n]*|\n|$)/uy);
     if (key === null) {
-      yield {
-        name: /^\w*/.exec(take(restOfLine)?.[0] ?? '')?.[0] ?? '',
-        line: start,
-        problem: 'this is no NAME=value',
-      };
+      yield { name: /^\w*/.exec(take(restOfLine)?.[0] ?? '')?.[0] ?? '', line: start, problem: 'expected NAME=value' };
       continue;
     }
     const [, name = '', separator] = key;
@@ -78,8 +74,6 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', $
 function readValue(quote: string, text: string, variables: Variables): string {
   if (quote === "'") return text.replaceAll("\\'", "'");
   if (quote === '') return interpolate(text.replace(/ #[^\n]*/, '').trimEnd(), variables);
-  return interpolate(
-    text.replace(/\\([nrt$"\\])/g, (_, letter: string) => escapes[letter] ?? letter),
-    variables,
-  );
+  const unescaped = text.replace(/\\([nrt$"\\])/g, (_, letter: string) => escapes[letter] ?? letter);
+  return interpolate(unescaped, variables);
 }

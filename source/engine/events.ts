@@ -6,23 +6,9 @@ import type { EngineEvent } from './types.ts';
  * `exec_*` events (moby daemon/events/filter.go matches `health_status` by prefix).
  */
 export const watchedActions = [
-  'create',
-  'start',
-  'restart',
-  'stop',
-  'kill',
-  'die',
-  'died', // Podman
-  'oom',
-  'pause',
-  'unpause',
-  'destroy',
-  'remove', // Podman
-  'rename',
-  'update',
-  'health_status',
-  'connect',
-  'disconnect',
+  ...['create', 'start', 'restart', 'stop', 'kill', 'die', 'oom', 'pause', 'unpause', 'destroy', 'rename', 'update'],
+  ...['health_status', 'connect', 'disconnect'],
+  ...['died', 'remove'], // Podman
 ] as const;
 
 type RawEvent = Partial<{
@@ -35,10 +21,7 @@ type RawEvent = Partial<{
   timeNano: number;
 }>;
 
-/**
- * Parses a line of the event stream; null if it is not a watched event. A container joining or leaving a network
- * becomes `network-connect` or `network-disconnect`, with the container name supplied by `nameOf`.
- */
+/** Parses a line of the event stream; null unless it is watched. Network events become `network-connect` and so on. */
 export function parseEngineEvent(line: string, nameOf: (id: string) => string): EngineEvent | null {
   let raw: RawEvent | null;
   try {
@@ -59,14 +42,8 @@ export function parseEngineEvent(line: string, nameOf: (id: string) => string): 
   const containerId = raw?.Actor?.ID ?? '';
   const action = toAction(raw?.Action ?? '', raw?.HealthStatus ?? attributes.health_status ?? '');
   if (raw?.Type !== 'container' || containerId === '' || action === null) return null;
-  return {
-    containerId,
-    name: attributes.name || nameOf(containerId) || containerId.slice(0, 12),
-    project: projectOf(attributes),
-    action,
-    at,
-    attributes,
-  };
+  const name = attributes.name || nameOf(containerId) || containerId.slice(0, 12);
+  return { containerId, name, project: projectOf(attributes), action, at, attributes };
 }
 
 /** In network events, Docker's actor is the network and Podman's is the container. Podman 4.3 omits the network name. */

@@ -5,22 +5,15 @@ import { readText } from './text-file.ts';
 import type { Engine } from './types.ts';
 
 /** Returns a stub engine for members listed by address: it has no containers to control. @throws StackError `usage` */
-export async function openMembersFileEngine(
-  path: string,
-  env: Readonly<Record<string, string | undefined>>,
-): Promise<Engine> {
+export async function openMembersFileEngine(path: string, env: Readonly<NodeJS.ProcessEnv>): Promise<Engine> {
   const listed = parseProjectFile(await readText(path), path, env);
   if (listed.hosts !== undefined) {
-    throw new StackError(
-      'usage',
-      `${path} names hosts: call it .paws-top.yaml, and run paws-top in its folder without --config`,
-    );
+    const hint = 'name the file .paws-top.yaml and run paws-top in its folder without --config';
+    throw new StackError('usage.hosts-in-config', `${path}: "hosts" cannot be used with --config; ${hint}`);
   }
   const unsupported = async (): Promise<never> => {
-    throw new StackError(
-      'precondition',
-      `${listed.stack} is known by its members' addresses alone: for this paws-top needs the engine that their containers run on`,
-    );
+    const message = `this operation requires a container engine, but ${listed.stack} is configured by member addresses only`;
+    throw new StackError('precondition.engine-required', message);
   };
   return {
     address: toMembersFileAddress(path),
@@ -46,15 +39,8 @@ export async function openMembersFileEngine(
     logs: unsupported,
     usage: () => ({ sample: async () => new Map() }),
     control: {
-      ...{
-        kill: unsupported,
-        stop: unsupported,
-        start: unsupported,
-        restart: unsupported,
-        pause: unsupported,
-        unpause: unsupported,
-        networksOf: unsupported,
-      },
+      ...{ kill: unsupported, stop: unsupported, start: unsupported, restart: unsupported },
+      ...{ pause: unsupported, unpause: unsupported, networksOf: unsupported },
       ...{ disconnect: unsupported, connect: unsupported, runBeside: unsupported, command: unsupported },
     },
     close: () => {},

@@ -23,5 +23,6 @@ export async function openLog(
 
 function rethrowLogError(error: StackError): never {
   if ((error.cause as { statusCode?: number } | undefined)?.statusCode !== 501) throw error;
-  throw new StackError('rejected', 'its logging driver keeps nothing that can be read', { cause: error.cause });
+  const message = "the container's logging driver does not support reading";
+  throw new StackError('rejected.logs-unreadable', message, { cause: error.cause });
 }

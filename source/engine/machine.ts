@@ -10,7 +10,6 @@ import type { SshConnection } from './ssh/connection.ts';
 import type { RemoteHostInfo } from './ssh/remote-host.ts';
 import type { Endpoint } from './types.ts';
 
-/** The machine that an engine runs on. */
 export type EngineMachine = {
   /** The machine's host name, which the user types to confirm a destructive action on it. Never empty. */
   readonly name: string;
@@ -23,7 +22,13 @@ export type EngineMachine = {
 };
 
 /** Fields of the GET /info response. */
-export type EngineInfoResponse = { readonly Name?: string; readonly OperatingSystem?: string };
+export type EngineInfoResponse = {
+  readonly Name?: string;
+  readonly OperatingSystem?: string;
+  readonly SecurityOptions?: readonly string[] | null;
+  readonly Rootless?: boolean;
+  readonly Swarm?: { readonly NodeID?: string; readonly ControlAvailable?: boolean };
+};
 
 type EngineLocation = { readonly local: boolean; readonly machine: EngineMachine };
 
@@ -49,11 +54,8 @@ export async function locateEngine(
     return { local: false, machine: { name, addresses: [host, ...addresses], door, reach: reachPublishedAt(host) } };
   }
   const hasSameHostname = process.platform === 'linux' && info.Name === hostname();
-  const shares = !hasSameHostname
-    ? 'nothing'
-    : defaultSocketPattern.test(address)
-      ? 'processes'
-      : await detectSharedNamespace(docker);
+  if (hasSameHostname && defaultSocketPattern.test(address)) return { local: true, machine: thisMachine() };
+  const shares = hasSameHostname ? await detectSharedNamespace(docker) : 'nothing';
   if (shares === 'processes') return { local: true, machine: thisMachine() };
   const reach = shares === 'network' || isDesktop(address, info) ? reachPublishedAt('127.0.0.1') : async () => null;
   return { local: false, machine: { name, addresses: [], door, reach } };
@@ -89,7 +91,6 @@ export const isWildcardAddress = (address: string): boolean =>
 const isLoopback = (host: string): boolean => host === 'localhost' || host.startsWith('127.') || host === '::1';
 const resolveWildcard = (bound: string, host: string): string => (isWildcardAddress(bound) ? host : bound);
 
-/** Matches the default socket paths of Docker and Podman. */
 const defaultSocketPattern = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|podman\/podman)\.sock$/;
 
 /**
@@ -98,7 +99,7 @@ const defaultSocketPattern = /^unix:\/\/(\/var)?\/run\/(user\/\d+\/)?(docker|pod
  * bridges here. With no running containers there is nothing to confuse, so the engine counts as local.
  */
 async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'network' | 'nothing'> {
-  const query = (path: string) => getJson(docker, { what: 'look at containers', path, deadlineMs: 15_000 });
+  const query = (path: string) => getJson(docker, { what: 'inspect containers', path, deadlineMs: 15_000 });
   type Running = { Id: string; NetworkSettings?: { Networks?: Record<string, { NetworkID?: string }> | null } };
   const running = (await query('/containers/json')) as readonly Running[];
   if (running.length === 0) return 'processes';
@@ -110,9 +111,8 @@ async function detectSharedNamespace(docker: Docker): Promise<'processes' | 'net
   }
   const interfaceTable = readTextOrNull('/proc/net/dev') ?? '';
   const networks = running.flatMap(({ NetworkSettings }) => Object.values(NetworkSettings?.Networks ?? {}));
-  return networks.some(({ NetworkID = '' }) => interfaceTable.includes(`br-${NetworkID.slice(0, 12)}:`))
-    ? 'network'
-    : 'nothing';
+  const hasBridge = networks.some(({ NetworkID = '' }) => interfaceTable.includes(`br-${NetworkID.slice(0, 12)}:`));
+  return hasBridge ? 'network' : 'nothing';
 }
 
 /** Detects a desktop VM engine. It forwards published ports to the host's loopback, but not to a container's. */

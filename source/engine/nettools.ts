@@ -48,20 +48,19 @@ export async function ensureNettools(options: NettoolsOptions): Promise<void> {
   const base = await ensureBaseImage({ wanted, cli, run, machine: readMachine(env), workFolder, say: onStep, signal });
   onStep(`building ${nettoolsImage}`);
   const builder = (await cli(['version'], { signal })).stdout.includes('Podman') ? classicBuilder : {};
-  const buildInput = { folder, base, hash, options: { signal, env: builder, onLine: stepsTo(onStep) } };
+  const onLine = (line: string) => {
+    const step = parseBuildStep(line);
+    if (step !== null) onStep(step);
+  };
+  const buildInput = { folder, base, hash, options: { signal, env: builder, onLine } };
   const compose = await findCompose(run);
   const built =
     compose === null ? await buildWithCli(cli, buildInput) : await buildWithCompose(run, compose.command, buildInput);
   if (built.exitCode === 0) return;
-  throw new StackError('rejected', `building ${nettoolsImage} failed:\n${lastLines(built, 20)}`);
+  throw new StackError('rejected.build-failed', `building ${nettoolsImage} failed:\n${lastLines(built, 20)}`);
 }
 
-type BuildInput = {
-  readonly folder: string;
-  readonly base: string;
-  readonly hash: string;
-  readonly options: SubprocessOptions;
-};
+type BuildInput = Readonly<{ folder: string; base: string; hash: string; options: SubprocessOptions }>;
 
 /** Builds through Compose, so that the image shares the builder and layers of the stack's images. */
 function buildWithCompose(
@@ -79,11 +78,4 @@ async function buildWithCli(cli: RunSubprocess, { folder, base, hash, options }:
   // Docker's classic builder would also build every stage that precedes the target.
   const input = onlyStages(await readFile(join(folder, 'Dockerfile'), 'utf8'), target);
   return cli(['build', '--file', '-', ...named, '--build-arg', `BASE_IMAGE=${base}`, folder], { ...options, input });
-}
-
-function stepsTo(onStep: (text: string) => void): (line: string) => void {
-  return (line) => {
-    const step = parseBuildStep(line);
-    if (step !== null) onStep(step);
-  };
 }

@@ -3,10 +3,7 @@ import type { Engine, Process } from './types.ts';
 
 /** Parses the table from GET /containers/ID/top. Its last column is the command with its arguments. */
 export function toProcesses(response: unknown): readonly Process[] {
-  const { Titles, Processes } = (response ?? {}) as {
-    Titles?: readonly string[];
-    Processes?: readonly string[][] | null;
-  };
+  const { Titles, Processes } = (response ?? {}) as { Titles?: string[]; Processes?: string[][] | null };
   const column = (title: string) => (Titles ?? []).findIndex((text) => text.trim() === title);
   const [uid, gid, command] = [column('UID'), column('GID'), column('COMMAND')];
   return (Processes ?? []).map((row) => ({
@@ -48,9 +45,8 @@ export async function environmentOf(
   { argv, owner }: Process,
 ): Promise<Readonly<Record<string, string>> | null> {
   const script = `for p in /proc/[0-9]*; do [ "$(tr '\\0' ' ' <$p/cmdline)" = "$0 " ] && exec cat $p/environ; done; exit 1`;
-  const { exitCode, output } = await control.command(id, ['sh', '-c', `{ ${script}; } 2>/dev/null`, argv.join(' ')], {
-    user: owner,
-  });
+  const command = ['sh', '-c', `{ ${script}; } 2>/dev/null`, argv.join(' ')];
+  const { exitCode, output } = await control.command(id, command, { user: owner });
   if (exitCode !== 0) return null;
   const pairs = output.split('\0').map((text) => [text.split('=', 1)[0] ?? '', text.slice(text.indexOf('=') + 1)]);
   return Object.fromEntries(pairs.filter(([name]) => name !== ''));

@@ -7,10 +7,7 @@ import { isMapping, type Path, parseUserDocument, type UserDocument } from './fi
 import { projectSchema, systemSchemas } from './files/project-schema.ts';
 import { findProblems, nameOf, validate } from './files/validate.ts';
 
-/**
- * User configuration for what auto-discovery cannot determine: member addresses per system, and which system each
- * compose service runs.
- */
+/** Configuration for what auto-discovery cannot determine: member addresses, and the system that each service runs. */
 export type ProjectFile = {
   readonly path: string;
   /** A file in the current folder also applies to containers that have no project folder. */
@@ -132,7 +129,7 @@ function expand(value: unknown, path: Path, env: Env, document: UserDocument): u
       dollar ??
       env[braced ?? bare ?? ''] ??
       // The name of the variable is not shown: it may be the rest of a password.
-      document.fail(path, `${nameOf(path)} names a variable that is not set; write $$ for a literal $`),
+      document.fail(path, `${nameOf(path)} uses an unset variable; write $$ for a literal $`, 'usage.unset-variable'),
   );
 }
 

@@ -27,7 +27,7 @@ export async function withEngineTimeout<T>(
   const waitMs = Math.round(deadlineMs * timeoutMultiplier());
   const expired = new Promise<never>((_, reject) => {
     stop = countdown(waitMs, () => {
-      reject(new StackError('timeout', `the engine has not answered (${what}) within ${waitMs / 1000} s`));
+      reject(new StackError('timeout', `the engine did not answer within ${waitMs / 1000} s (${what})`));
       controller.abort();
     });
   });
@@ -40,14 +40,13 @@ export async function withEngineTimeout<T>(
   }
 }
 
-/** Sends a GET request and parses the JSON response. */
 export function getJson(docker: Docker, call: Call): Promise<unknown> {
   return withEngineTimeout(call.what, call.deadlineMs, async (signal) => {
     const text = (await readAll(await openStream(docker, call, signal), Number.POSITIVE_INFINITY)).toString();
     try {
       return JSON.parse(text) as unknown;
     } catch (cause) {
-      throw new StackError('garbage', `the engine answered ${call.what} with something that is not JSON`, { cause });
+      throw new StackError('garbage', `the engine sent invalid JSON (${call.what})`, { cause });
     }
   });
 }
@@ -129,27 +128,16 @@ export function toStackError(what: string, error: unknown, tookMs: number): Stac
   if (error instanceof StackError) return error;
   const { code, statusCode } = error as { code?: string; statusCode?: number };
   const options = { cause: error, tookMs };
-  if (statusCode === 404) return new StackError('rejected', `the engine knows no such thing (${what})`, options);
-  if (statusCode === 409) return new StackError('not-running', `the container does not run (${what})`, options);
-  if (statusCode !== undefined) return new StackError('rejected', `the engine refused (${what})`, options);
-  if (code === 'EACCES' || code === 'EPERM') {
-    return new StackError('not-permitted', 'the engine is closed to this user', options);
-  }
-  if (code !== undefined && unreachable.has(code)) {
-    return new StackError('no-engine', 'no container engine answers', options);
-  }
-  if (code?.startsWith('HPE_')) return new StackError('garbage', `the engine does not speak HTTP (${what})`, options);
-  return new StackError('closed', `the engine closed the connection before it had answered (${what})`, options);
+  if (statusCode === 404) return new StackError('rejected.not-found', `${what}: not found`, options);
+  if (statusCode === 409) return new StackError('not-running', `the container is not running (${what})`, options);
+  if (statusCode !== undefined) return new StackError('rejected', `the engine rejected the request (${what})`, options);
+  if (code === 'EACCES' || code === 'EPERM')
+    return new StackError('not-permitted.socket', 'permission denied on the container engine', options);
+  if (unreachable.includes(code ?? '')) return new StackError('no-engine', 'cannot connect to the engine', options);
+  if (code?.startsWith('HPE_')) return new StackError('garbage', `the engine sent invalid HTTP (${what})`, options);
+  return new StackError('closed', `the engine closed the connection before it answered (${what})`, options);
 }
-const unreachable = new Set([
-  'ENOENT',
-  'ECONNREFUSED',
-  'ENOTFOUND',
-  'EHOSTUNREACH',
-  'ENETUNREACH',
-  'EAI_AGAIN',
-  'ENOTDIR',
-]);
+const unreachable = ['ENOENT', 'ECONNREFUSED', 'ENOTFOUND', 'EHOSTUNREACH', 'ENETUNREACH', 'EAI_AGAIN', 'ENOTDIR'];
 
 /** Whether the engine responded with 404 (not found). */
 export function isNotFound(error: unknown): boolean {

@@ -24,10 +24,7 @@ export type RunResult = {
 /** Runs a program without a shell and without a terminal; a failure is a result, not an exception. */
 export type RunSubprocess = (argv: readonly string[], options?: SubprocessOptions) => Promise<RunResult>;
 
-/**
- * Delay between terminating a program and closing its pipes. It may leave a child process that keeps them open
- * (`docker` leaves its Compose plugin running).
- */
+/** Delay between ending a program and closing its pipes, which a child (`docker`'s Compose plugin) may keep open. */
 const graceMs = 600;
 const forceKillMs = 500;
 
@@ -67,11 +64,8 @@ export function createRun(env: NodeJS.ProcessEnv): RunSubprocess {
   };
 }
 
-/** The result of an interactive program. */
-export type InteractiveResult = {
-  /** 127 means the program was not found; 128 + n means it was killed by signal n. */
-  readonly exitCode: number;
-};
+/** Exit code 127 means the program was not found; 128 + n means it was killed by signal n. */
+export type InteractiveResult = { readonly exitCode: number };
 
 /**
  * Runs a program attached to this process's terminal, with no timeout. On abort it gets SIGTERM, then SIGKILL after

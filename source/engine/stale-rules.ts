@@ -7,10 +7,9 @@ import { readTextOrNull } from './search-context.ts';
 const staleRule = /^-A (POSTROUTING -s (\S+) ! -o (br-[0-9a-f]{12}) -j MASQUERADE)$/;
 
 /**
- * Finds stale masquerade rules for these subnets whose bridge no longer exists. A restarted engine leaves them behind
- * when it removes a network (tested on Docker 20.10), and members of a new network on the same subnet then see each
- * other under the gateway's address. Returns rules like `POSTROUTING -s 172.28.0.0/16 …`, or null if they cannot be
- * read (this needs root and iptables). Valid only for a local engine.
+ * Finds a local engine's masquerade rules for these subnets whose bridge is gone; null if they cannot be read (this needs
+ * root and iptables). A restarted engine leaves them behind when it removes a network (tested on Docker 20.10), and
+ * members of a new network on the same subnet then see each other under the gateway's address.
  */
 export async function readStaleRules(
   run: RunSubprocess,

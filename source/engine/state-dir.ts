@@ -57,7 +57,8 @@ export async function withStateDir<T>(folder: string, write: () => Promise<T>): 
     const hint = fullDisk.includes(code)
       ? 'free some space there, or set XDG_STATE_HOME to a directory on another disk'
       : 'set XDG_STATE_HOME or HOME to a directory that you can write to';
-    throw new StackError('precondition', `cannot write to the state directory ${folder}: ${hint}`, { cause });
+    const message = `cannot write to the state directory ${folder}: ${hint}`;
+    throw new StackError('precondition.state-dir-unwritable', message, { cause });
   }
 }
 

@@ -1,14 +1,10 @@
-/** A regular file or symbolic link in a tar archive. */
 export type TarEntry =
   | { readonly kind: 'file'; readonly content: Buffer; readonly size: number }
   | { readonly kind: 'link'; readonly target: string };
 
 const block = 512;
 
-/**
- * Returns the first file or symbolic link (POSIX ustar, skipping PAX and GNU headers), or null if there is none. The
- * content may be incomplete if the archive is truncated.
- */
+/** Returns the first file or symbolic link (POSIX ustar), or null. A truncated archive gives incomplete content. */
 export function firstEntry(archive: Buffer): TarEntry | null {
   for (const { header, type, size, at } of headersOf(archive)) {
     if (type === '2') return { kind: 'link', target: text(header, 157, 100) };

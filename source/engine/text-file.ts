@@ -20,7 +20,7 @@ export async function readText(path: string, maxBytes = maxFileBytes): Promise<s
   const text = decode(bytes);
   if (utf16Of(bytes) !== undefined || (isUtf8(bytes) && !text.includes('\0'))) return text;
   const line = text.split('\n').findIndex((each) => /[\0\uFFFD]/.test(each)) + 1;
-  throw new StackError('usage', `${path} is not in UTF-8, which line ${line} shows: save it as UTF-8`);
+  throw new StackError('usage.invalid-encoding', `${path}, line ${line}: invalid UTF-8; save the file as UTF-8`);
 }
 
 /** Decodes by the byte-order mark, else as UTF-8. Invalid bytes become U+FFFD. */
@@ -39,7 +39,7 @@ export async function readBytes(path: string, maxBytes = maxFileBytes): Promise<
   } catch (error) {
     const { errno, message } = error as NodeJS.ErrnoException;
     if (errno === undefined) throw error;
-    throw new StackError('usage', `${path} cannot be read: ${getSystemErrorMap().get(errno)?.[1] ?? message}`);
+    throw unreadable(path, getSystemErrorMap().get(errno)?.[1] ?? message);
   }
 }
 
@@ -53,9 +53,7 @@ function openAndRead(path: string, maxBytes: number): Promise<Buffer> {
   }
   if (!stats.isFIFO() && !isatty(fd)) return collect(createReadStream(path, { fd }), path, maxBytes);
   const stream = stats.isFIFO() ? new Socket({ fd, writable: false }) : new ReadStream(fd);
-  stream.setTimeout(pipeTimeoutMs, () => {
-    stream.destroy(new StackError('usage', `${path} cannot be read: no data arrived for ${pipeTimeoutMs / 1000} s`));
-  });
+  stream.setTimeout(pipeTimeoutMs, () => stream.destroy(unreadable(path, `no data for ${pipeTimeoutMs / 1000} s`)));
   const bytes = collect(stream, path, maxBytes);
   streamed.set(path, bytes);
   return bytes;
@@ -72,5 +70,7 @@ async function collect(stream: Readable, path: string, maxBytes: number): Promis
   return Buffer.concat(chunks);
 }
 
+const unreadable = (path: string, why: string) =>
+  new StackError('usage.unreadable-file', `cannot read ${path}: ${why}`);
 const tooLarge = (path: string, maxBytes: number): StackError =>
-  new StackError('usage', `${path} is too large: the size limit is ${maxBytes / mebibyte} MiB`);
+  new StackError('usage.file-too-large', `${path} is too large: the size limit is ${maxBytes / mebibyte} MiB`);

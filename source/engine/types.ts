@@ -7,7 +7,7 @@ import type { ResourceUsageSample } from '../base/usage.ts';
 import type { EngineMachine } from './machine.ts';
 import type { ProjectFile } from './project-file.ts';
 
-/** An inspected container, the input of discovery. Holds secrets, so it never leaves engine/, probes/ and monitor/. */
+/** An inspected container, the input of discovery. Holds secrets, so it is never printed or recorded. */
 export type ContainerDetails = {
   readonly container: Omit<Container, 'role'>;
   /** Inspecting the container failed during listing; the other fields are from an earlier inspect, or empty. */
@@ -30,11 +30,7 @@ export type ContainerDetails = {
   /** When the container last exited, in epoch ms; present only if it has been started again since. */
   readonly endedBefore?: number;
   /** Container ports, published or only exposed; TCP only. */
-  readonly ports: readonly {
-    readonly port: number;
-    readonly hostIp: string | null;
-    readonly hostPort: number | null;
-  }[];
+  readonly ports: readonly Readonly<{ port: number; hostIp: string | null; hostPort: number | null }>[];
   readonly networks: readonly {
     readonly name: string;
     readonly address: string | null;
@@ -79,7 +75,6 @@ export type Endpoint = {
   readonly ssl?: SslPolicy;
 };
 
-/** How connections to an endpoint are secured. */
 export type SslPolicy = {
   readonly mode: SslMode;
   /** The PEM texts of the trusted CAs, or `system`. Absent: certificates are not verified. Empty: none is accepted. */
@@ -180,14 +175,11 @@ export type ContainerControl = {
   runBeside(
     id: string,
     helper: { readonly image: string; readonly argv: readonly string[]; readonly project: string },
-  ): Promise<{ readonly exitCode: number; readonly output: string }>;
+  ): Promise<CommandOutput>;
   /** Runs a command in a container and waits for it to exit. `user` (`0` or `UID:GID`) overrides the image's user. */
-  command(
-    id: string,
-    argv: readonly string[],
-    options?: { readonly user?: string },
-  ): Promise<{ readonly exitCode: number; readonly output: string }>;
+  command(id: string, argv: readonly string[], options?: { readonly user?: string }): Promise<CommandOutput>;
 };
+type CommandOutput = { readonly exitCode: number; readonly output: string };
 
 /** Selects log lines. `since` and `until` are inclusive, in `SECONDS.NANOSECONDS` since the epoch. */
 export type LogRange = {
@@ -265,7 +257,7 @@ export type Engine = {
   skew(): Promise<Skew>;
   /** A cheap liveness check that detects an engine that hangs without closing its socket. */
   ping(): Promise<void>;
-  /** All containers, running or not. */
+  /** Lists all containers, running or not. */
   list(): Promise<readonly ContainerDetails[]>;
   /** Whether a Compose project has any volume on this engine. Not available on multi-host engines. */
   hasVolumes?(project: string): Promise<boolean>;
@@ -280,7 +272,6 @@ export type Engine = {
   happened(since: number, until: number): Promise<readonly EngineEvent[]>;
   /** Starts a process in the container and returns its stdio as one stream. */
   exec(id: string, argv: readonly string[], options?: ExecOptions): Promise<Duplex>;
-  /** Lists the processes currently running in the container. */
   processes(container: { readonly id: string; readonly pid: number | null }): Promise<readonly Process[]>;
   /** Returns the container's listening TCP ports, excluding loopback; empty if they cannot be read. */
   listening(container: { readonly id: string; readonly pid: number | null }): Promise<readonly number[]>;

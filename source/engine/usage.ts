@@ -16,10 +16,7 @@ const deadlineMs = 3000;
 /** The sampling interval for remote engines. Sampling every second would cost half as much as the rest of the screen. */
 export const remoteSampleIntervalMs = 5000;
 
-/**
- * Samples usage from kernel files for local containers, otherwise from the engine's one-shot stats. After `close`, it
- * releases these files and opens no new ones.
- */
+/** Samples usage from kernel files for local containers, otherwise from the engine. `close` releases the files for good. */
 export function usageSampler(
   docker: Docker,
   local: boolean,
@@ -47,7 +44,7 @@ export function usageSampler(
   }
 
   async function sampleOne(target: SampleTarget): Promise<ResourceUsageSample> {
-    if (target.pid === null) throw new StackError('not-running', 'the container does not run');
+    if (target.pid === null) throw new StackError('not-running', 'the container is not running');
     const entry = watch(target);
     const { files, last } = entry;
     const sample =
@@ -60,17 +57,9 @@ export function usageSampler(
     everyMs: local ? 0 : remoteSampleIntervalMs,
     sample: async (targets) => {
       forgetAllBut(targets);
-      const usages = new Map<string, ResourceUsageSample | Error>();
-      await Promise.all(
-        targets.map(async (target) => {
-          try {
-            usages.set(target.id, await sampleOne(target));
-          } catch (error) {
-            usages.set(target.id, error as Error);
-          }
-        }),
-      );
-      return usages;
+      const entryOf = async (one: SampleTarget) =>
+        [one.id, await sampleOne(one).catch((error: Error) => error)] as const;
+      return new Map(await Promise.all(targets.map(entryOf)));
     },
     close: () => {
       closed = true;
@@ -83,24 +72,21 @@ export const hasCgroup2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.contr
 
 /** Used for rootless containers on cgroup v1, which have no own cgroups: Podman 5.4 reports the whole session for each. */
 export const unsupportedUsageSampler: UsageSampler = {
-  sample: async (targets) =>
-    new Map(
-      targets.map(({ id }) => [id, new StackError('rejected', 'rootless containers need cgroup v2 to be measured')]),
-    ),
+  async sample(targets) {
+    const error = new StackError('rejected.cgroup-v1', 'measuring rootless containers requires cgroup v2');
+    return new Map(targets.map(({ id }) => [id, error]));
+  },
 };
 
 function readFiles(files: CgroupFiles): RawUsage {
   try {
     return files.read();
   } catch (cause) {
-    throw new StackError('not-running', 'the container has just ended', { cause });
+    throw new StackError('not-running', 'the container has just exited', { cause });
   }
 }
 
-/**
- * Computes rates between two samples, rounded to 0.01 % and whole bytes. A rate is null if there is no earlier sample
- * or its counter decreased (a new process).
- */
+/** Computes rates, rounded to 0.01 % and whole bytes; null without an earlier sample or if a counter was reset. */
 export function computeUsageRates(last: Sample | null, now: Sample): ResourceUsageSample {
   const seconds = last === null ? 0 : (now.atMs - last.atMs) / 1000;
   const rate = (before: number | null | undefined, after: number | null) =>
@@ -127,20 +113,15 @@ type Stats = Partial<{
 /** With `one-shot` (API 1.41), the engine does not wait a second to take a second sample. */
 async function fetchEngineSample(docker: Docker, id: string): Promise<Sample> {
   const query = { stream: 0, 'one-shot': 1 };
-  const response = await getJson(docker, {
-    what: 'container stats',
-    path: `/containers/${id}/stats`,
-    query,
-    deadlineMs,
-  });
-  return fromStats(response as Stats, performance.now());
+  const call = { what: 'read container stats', path: `/containers/${id}/stats`, query, deadlineMs };
+  return fromStats((await getJson(docker, call)) as Stats, performance.now());
 }
 
 /** Converts a stats response to a sample. Uses the engine's timestamp, because the response may have been delayed. */
 export function fromStats(stats: Stats, fallbackMs: number): Sample {
   const usage = stats.memory_stats?.usage;
   const cpuNs = stats.cpu_stats?.cpu_usage?.total_usage;
-  if (usage === undefined || cpuNs === undefined) throw new StackError('not-running', 'the container does not run');
+  if (usage === undefined || cpuNs === undefined) throw new StackError('not-running', 'the container is not running');
   const detail = stats.memory_stats?.stats ?? {};
   const networks = Object.values(stats.networks ?? {});
   const sum = (name: 'rx_bytes' | 'tx_bytes') =>

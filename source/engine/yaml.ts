@@ -1,5 +1,8 @@
 import { parseDocument } from 'yaml';
 
+export const isRecord = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
 /**
  * Parses a third-party YAML file; null unless it is a valid mapping. The last duplicate key wins, as in Python. Errors
  * are not reported, because the parser's messages quote lines that may hold secrets. With `asTyped`, all values stay
@@ -13,13 +16,9 @@ export function parseYaml(text: string, { asTyped = false } = {}): Readonly<Reco
     schema: asTyped ? 'failsafe' : 'core',
   });
   if (document.errors.length > 0) return null;
-  const tree = resolved(document);
-  return typeof tree === 'object' && tree !== null && !Array.isArray(tree) ? (tree as Record<string, unknown>) : null;
-}
-
-function resolved(document: ReturnType<typeof parseDocument>): unknown {
   try {
-    return document.toJS();
+    const tree: unknown = document.toJS();
+    return isRecord(tree) ? tree : null;
   } catch {
     return null; // undefined or excessive aliases are detected only here
   }

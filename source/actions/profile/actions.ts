@@ -7,10 +7,9 @@ import { planProfile } from './plan.ts';
 import { runProfile } from './run.ts';
 import type { ProfilePlan } from './types.ts';
 
-/** One action for each profile of a compose file, in the order of the file. */
-export function profileActions(file: ComposeFile): readonly Action[] {
-  return profilesOf(file).map((name) => profileAction(file, name));
-}
+/** Returns one action for each profile of a compose file, in file order. */
+export const profileActions = (file: ComposeFile): readonly Action[] =>
+  profilesOf(file).map((name) => profileAction(file, name));
 
 function profileAction(file: ComposeFile, name: string): Action {
   const stabilize = createStabilizer();
@@ -18,7 +17,7 @@ function profileAction(file: ComposeFile, name: string): Action {
   return {
     id: `profile.${name}`,
     label: `profile ${name}`,
-    does: `Moves to ${plural(services.length, 'service')}: leadership first, then what comes and goes, without losing a write.`,
+    does: `Switches to ${plural(services.length, 'service')} without data loss. Leadership moves before any member is removed.`,
     scope: 'profile',
     services,
     system: null,
@@ -27,18 +26,16 @@ function profileAction(file: ComposeFile, name: string): Action {
     ask: null,
     unavailable(_, { report }) {
       const states = new Map(report.containers.map(({ service, state }) => [service, state]));
-      if (![...states.values()].includes('running')) return 'nothing runs: start or resume the stack first';
+      if (![...states.values()].includes('running')) return 'the stack is not running; start or resume it first';
       const isComplete = services.every((service) => states.get(service) === 'running');
-      return report.profile === name && isComplete && states.size === services.length ? 'it is the active one' : null;
+      return report.profile === name && isComplete && states.size === services.length ? 'already active' : null;
     },
-    async preview({ means }) {
-      return previewOf(planProfile(await readProfileFacts(means, name), name), stabilize);
-    },
+    preview: async ({ means }) => previewOf(planProfile(await readProfileFacts(means, name), name), stabilize),
     async run({ means, say, signal }) {
       const plan = planProfile(await readProfileFacts(means, name), name);
-      if (plan.missing[0] !== undefined) throw new StackError('precondition', plan.missing[0]);
+      if (plan.missing[0] !== undefined) throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing[0]);
       await runProfile({ means, plan, say, signal, onStep: ({ text }) => say(text) });
-      return `the profile is ${name}`;
+      return `switched to profile ${name}`;
     },
   };
 }
@@ -46,26 +43,24 @@ function profileAction(file: ComposeFile, name: string): Action {
 /** Keeps a fluctuating memory value at its last reported value until it changes by more than 25 %. */
 function createStabilizer(): Stabilizer {
   const reported = new Map<string, number>();
-  return (what, value) => {
-    const before = reported.get(what);
+  return (key, value) => {
+    const before = reported.get(key);
     if (before !== undefined && Math.abs(value - before) <= before / 4) return before;
-    reported.set(what, value);
+    reported.set(key, value);
     return value;
   };
 }
-type Stabilizer = (what: string, value: number) => number;
+type Stabilizer = (key: string, value: number) => number;
 
 /** Converts a plan to a dialog preview. Equivalent plans produce equal previews. */
 function previewOf({ steps, effects, unknown, missing, memory }: ProfilePlan, stabilize: Stabilizer): ActionPreview {
   const { needsBytes, freesBytes, measured, availableBytes } = memory;
-  const reported = (what: string, value: number) => bytes(stabilize(what, value));
-  const left = availableBytes === null ? '' : `; this machine has ${reported('available', availableBytes)} left`;
+  const reported = (key: string, value: number) => bytes(stabilize(key, value));
+  const left = availableBytes === null ? '' : `; this machine has ${reported('available', availableBytes)} available`;
   return {
     effects: [
       ...effects,
-      ...(needsBytes > 0
-        ? [`needs ${reported('needs', needsBytes)} of memory${measured ? '' : ' at most'}${left}`]
-        : []),
+      ...(needsBytes > 0 ? [`needs ${measured ? '' : 'up to '}${reported('needs', needsBytes)} of memory${left}`] : []),
       ...(freesBytes > 0 ? [`frees ${reported('frees', freesBytes)} of memory`] : []),
       ...unknown,
     ],

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerRole, ContainerState, SystemName } from '../../base/topology.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import { type ComposeService, servicesOf } from '../../engine/compose/compose-file.ts';
@@ -12,7 +13,10 @@ import type { ActionDependencies, ComposeDependencies, StackState } from '../../
 import { loadOperableSystems, type OperableSystem } from '../operable-systems.ts';
 import { type KnownMemory, readKnownMemory } from './memory.ts';
 
-/** An existing container of the project, with the Compose service that it belongs to. */
+/** A reason why a profile change cannot run now. */
+export type ProfileBlocker = { readonly code: ErrorCode; readonly message: string };
+export const createBlocker = (code: ErrorCode, message: string): ProfileBlocker => ({ code, message });
+
 export type ExistingContainer = {
   readonly name: string;
   readonly service: string;
@@ -27,15 +31,15 @@ export type LiveSystemSettings = Readonly<Partial<Record<SystemName, Fields>>>;
 export type ProfileFacts = {
   readonly systems: readonly OperableSystem[];
   readonly project: Pick<ComposeProject, 'name' | 'file' | 'own'>;
-  /** null if the stack has not been polled yet. */
+  /** null if the monitor has not polled this project yet. */
   readonly seen: StackState | null;
   readonly containers: readonly ExistingContainer[];
   readonly settings: LiveSystemSettings;
   readonly knownMemory: KnownMemory;
   /** Available memory of this machine; null if the engine is remote. */
   readonly availableBytes: number | null;
-  /** Messages about blockers that the planner cannot detect itself and that must be fixed first. */
-  readonly inTheWay: readonly string[];
+  /** Blockers that the planner cannot detect itself. */
+  readonly inTheWay: readonly ProfileBlocker[];
 };
 
 /** Gathers the inputs of a plan without changing anything. `wanted` must be a defined profile. @throws StackError */
@@ -49,18 +53,19 @@ export async function readProfileFacts(dependencies: ActionDependencies, wanted:
     dependencies.unsettled(),
   ]);
   const existing = details.map(toExistingContainer);
-  const coming = servicesToStart(servicesOf(project.file, wanted), existing);
+  const starting = servicesToStart(servicesOf(project.file, wanted), existing);
+  const seen = dependencies.seen();
   return {
     systems,
     project,
-    seen: stateOfProject(dependencies, project.name),
+    seen: seen?.snapshot.stack === project.name ? seen : null,
     containers: existing,
     settings,
     knownMemory,
     availableBytes: dependencies.engine.local ? process.availableMemory() : null,
     inTheWay: [
-      ...unsettled,
-      ...(coming.length === 0 ? [] : await findStartProblems(dependencies, { project, wanted, coming, details })),
+      ...unsettled.map((message) => createBlocker('precondition.busy', message)),
+      ...(starting.length === 0 ? [] : await findStartProblems(dependencies, project, wanted, starting, details)),
     ],
   };
 }
@@ -99,41 +104,28 @@ export function servicesToStart(
 export const isSettling = ({ systems, seen, settings }: Pick<ProfileFacts, 'systems' | 'seen' | 'settings'>): boolean =>
   seen !== null && systems.some(({ system, leaving }) => leaving?.settling?.(seen, settings[system] ?? {}));
 
-/** Returns the monitor's current state, or null if the monitor is not watching this project. */
-function stateOfProject(dependencies: ActionDependencies, project: string): StackState | null {
-  const seen = dependencies.seen();
-  return seen?.snapshot.stack === project ? seen : null;
-}
-
-/** Returns the problems that would prevent the new services from starting. */
 async function findStartProblems(
   { env, engine, cli }: ActionDependencies,
-  {
-    project,
-    wanted,
-    coming,
-    details,
-  }: {
-    readonly project: ComposeDependencies['project'];
-    readonly wanted: string;
-    readonly coming: readonly ComposeService[];
-    readonly details: readonly ContainerDetails[];
-  },
-): Promise<readonly string[]> {
-  const made = new Set(details.map(({ container }) => container.service));
-  const fresh = coming.filter(({ name }) => !made.has(name));
-  const built = fresh.flatMap(({ image, buildTarget, name }) =>
-    image !== null && (project.own || buildTarget !== null) ? [{ image, name }] : [],
+  project: ComposeDependencies['project'],
+  wanted: string,
+  starting: readonly ComposeService[],
+  details: readonly ContainerDetails[],
+): Promise<readonly ProfileBlocker[]> {
+  const created = new Set(details.map(({ container }) => container.service));
+  const fresh = starting.filter(({ name }) => !created.has(name));
+  const built = fresh.flatMap(({ image, buildTarget }) =>
+    image !== null && (project.own || buildTarget !== null) ? [image] : [],
   );
-  const present =
-    built.length === 0 ? new Map() : await imageLabelsOf(cli, [...new Set(built.map(({ image }) => image))]);
-  const absent = [...new Set(built.filter(({ image }) => !present.has(image)).map(({ image }) => image))];
-  const up = project.own ? `run paws-top up ${wanted}, which builds it` : 'build it first';
+  const images = [...new Set(built)];
+  const present = images.length === 0 ? new Map() : await imageLabelsOf(cli, images);
+  const absent = images.filter((image) => !present.has(image));
+  const hint = project.own ? `run paws-top up ${wanted} to build it` : 'build it first';
+  const noPasswords = `the passwords of "${project.name}" are not stored here; run paws-top up ${wanted} to recover them`;
   const findings = await preflight({
     // Skip the subnet check: the network already exists, and its own route is not a conflict.
     project: { ...project, file: { ...project.file, subnets: [] } },
     profile: wanted,
-    services: coming,
+    services: starting,
     containers: await engine.list(),
     networks: [],
     local: engine.local,
@@ -142,11 +134,11 @@ async function findStartProblems(
     availableBytes: null,
   });
   return [
-    ...absent.map((image) => `the image ${image} is missing: ${up}`),
+    ...absent.map((image) => createBlocker('precondition.missing-image', `image ${image} not found; ${hint}`)),
     ...(project.own && !existsSync(secretsFile(env, project.name)) && lacksSecrets(project)
-      ? [`the passwords of "${project.name}" are not kept here: run paws-top up ${wanted}, which recovers them`]
+      ? [createBlocker('precondition.missing-passwords', noPasswords)]
       : []),
-    ...findings.map(({ message }) => message),
+    ...findings,
   ];
 }
 

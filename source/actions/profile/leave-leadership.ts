@@ -20,26 +20,25 @@ const readyTimeoutMs = 60_000;
 const blockerTimeoutMs = 10_000;
 
 /**
- * Switches leadership over to members that remain, so that no departing member is a leader. Does nothing if no
- * switchover is needed. Temporary changes are journaled first and are undone even on failure. @throws StackError, or
- * the signal's reason when aborted
+ * Switches over from departing leaders to members that remain. Temporary changes are journaled first and are undone even
+ * on failure. @throws StackError, or the signal's reason when aborted
  */
 export async function moveLeadership({
   onStep = () => {},
-  ...leaving
+  ...context
 }: LeadershipMoveContext & { readonly onStep?: (kind: string) => void }): Promise<readonly PlannedSwitchover[]> {
-  const { means, signal } = leaving;
-  const { moves, missing } = await movesOnceReady(leaving);
-  if (missing[0] !== undefined) throw new StackError('precondition', missing[0]);
+  const { means, signal } = context;
+  const { moves, missing } = await movesOnceReady(context);
+  if (missing[0] !== undefined) throw new StackError('precondition.cannot-remove-members', missing[0]);
   if (moves.length === 0) return [];
   await undoLeftoverChanges(means);
   const access = await means.access();
-  const begun = await Promise.all(moves.map(async (move) => ({ move, ...(await move.begin(access)) })));
+  const prepared = await Promise.all(moves.map(async (move) => ({ move, ...(await move.begin(access)) })));
   signal.throwIfAborted();
   const rest: Promise<unknown>[] = [];
   try {
-    await withTemporaryChanges(leaving, 'leadership moves to those that stay', begun, () =>
-      moveAll({ ...leaving, onStep }, begun, rest),
+    await withTemporaryChanges(context, 'switchover to the remaining members', prepared, () =>
+      moveAll({ ...context, onStep }, prepared, rest),
     );
   } finally {
     await Promise.allSettled(rest);
@@ -51,27 +50,18 @@ export async function moveLeadership({
 async function movesOnceReady({ means, staying, signal }: LeadershipMoveContext): Promise<LeadershipMoves> {
   const all = await loadOperableSystems();
   const planMoves = (now: StackState): LeadershipMoves => planLeadershipMoves(all, now, staying);
-  const clear = await means
-    .until((now) => planMoves(now).missing.length === 0, {
-      deadlineMs: blockerTimeoutMs,
-      what: 'who leads is seen',
-      signal,
-    })
+  const isUnblocked = (now: StackState): boolean => planMoves(now).missing.length === 0;
+  const state = await means
+    .until(isUnblocked, { deadlineMs: blockerTimeoutMs, what: 'the leaders are known', signal })
     .catch((error: unknown) => {
       const last = means.seen();
       if (!(error instanceof StackError) || error.kind !== 'timeout' || last === null) throw error;
       return last;
     });
-  if (planMoves(clear).missing.length > 0) return planMoves(clear);
-  const ready = await means.until(
-    (now) => planMoves(now).missing.length === 0 && planMoves(now).moves.every((one) => one.ready),
-    {
-      deadlineMs: readyTimeoutMs,
-      what: 'those that stay can take over',
-      signal,
-    },
-  );
-  return planMoves(ready);
+  if (!isUnblocked(state)) return planMoves(state);
+  const isReady = (now: StackState): boolean => isUnblocked(now) && planMoves(now).moves.every((one) => one.ready);
+  const what = 'the remaining members can take over';
+  return planMoves(await means.until(isReady, { deadlineMs: readyTimeoutMs, what, signal }));
 }
 
 /**
@@ -79,18 +69,18 @@ async function movesOnceReady({ means, staying, signal }: LeadershipMoveContext)
  * start, and this rejects once the started ones end. `rest` collects work that must settle before any member stops.
  */
 async function moveAll(
-  leaving: LeadershipMoveContext & { readonly onStep: (kind: string) => void },
-  begun: readonly (PreparedSwitchover & { readonly move: PlannedSwitchover })[],
+  context: LeadershipMoveContext & { readonly onStep: (kind: string) => void },
+  prepared: readonly (PreparedSwitchover & { readonly move: PlannedSwitchover })[],
   rest: Promise<unknown>[],
 ): Promise<void> {
-  const { signal } = leaving;
+  const { signal } = context;
   let last: Promise<void> = Promise.resolve();
-  const moving = begun.map(({ move, run }) => {
+  const moving = prepared.map(({ move, run }) => {
     const before = last;
     const turn = () => before.then(() => signal.throwIfAborted());
-    last = run({ ...leaving, turn }).then(() => {
+    last = run({ ...context, turn }).then(() => {
       // Not awaited here: until the temporary changes are undone, acknowledged writes may be lost.
-      const follows = waitForOldLeaderToFollow(leaving, move);
+      const follows = waitForOldLeaderToFollow(context, move);
       follows.catch(() => {}); // awaited below
       rest.push(follows);
     });

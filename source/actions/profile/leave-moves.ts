@@ -7,10 +7,7 @@ import type { LiveSystemSettings } from './facts.ts';
 /** `missing` holds messages that explain why members cannot be removed. */
 export type LeadershipMoves = { readonly moves: readonly PlannedSwitchover[]; readonly missing: readonly string[] };
 
-/**
- * Plans which leaderships must move, and to which members, when only the `staying` services remain. A system with no
- * remaining members needs no move. Pure.
- */
+/** Plans the switchovers needed when only the `staying` services remain. A system that goes entirely needs none. Pure. */
 export function planLeadershipMoves(
   all: readonly OperableSystem[],
   seen: StackState,
@@ -23,16 +20,14 @@ export function planLeadershipMoves(
       (one) =>
         one.standsOn.includes(system) && seen.report[one.system]?.members.some(({ name }) => stays(one.system)(name)),
     );
-  const collect = <T>(
-    question: (one: OperableSystem, parting: ScaleDownContext) => T | null | undefined,
-  ): readonly T[] =>
+  const collect = <T>(query: (one: OperableSystem, context: ScaleDownContext) => T | null | undefined): readonly T[] =>
     sortDependentsFirst(all).flatMap((one) => {
       const { system } = one;
-      const parting = { seen, stays: stays(system), needed: needed(system), settings: settings[system] ?? {} };
-      return question(one, parting) ?? [];
+      const context = { seen, stays: stays(system), needed: needed(system), settings: settings[system] ?? {} };
+      return query(one, context) ?? [];
     });
-  const obstacles = collect(({ leaving }, parting) => leaving?.obstacle?.(parting));
-  const found = collect(({ leaving }, parting) => leaving?.move?.(parting));
+  const obstacles = collect(({ leaving }, context) => leaving?.obstacle?.(context));
+  const found = collect(({ leaving }, context) => leaving?.move?.(context));
   return {
     moves: found.filter((one) => typeof one !== 'string'),
     missing: [...obstacles, ...found.filter((one) => typeof one === 'string')],

@@ -3,7 +3,6 @@ import { requireSuccess } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { systemNames } from '../../systems/by-system.ts';
 
-/** A container that the profile change removes. */
 export type DepartingContainer = {
   readonly name: string;
   readonly service: string;
@@ -12,7 +11,6 @@ export type DepartingContainer = {
   readonly confirms: boolean;
 };
 
-/** Sorts containers into the order in which they are removed. Pure. */
 export function sortInRemovalOrder(leavers: readonly DepartingContainer[]): readonly DepartingContainer[] {
   const rank = ({ role, confirms }: DepartingContainer) => 2 * order.indexOf(role) + Number(confirms);
   return leavers.toSorted((a, b) => rank(a) - rank(b) || collator.compare(b.name, a.name));
@@ -29,26 +27,19 @@ export const removeCommandText = ({ name }: Pick<DepartingContainer, 'name'>): s
  * Stops and removes the containers in the given order and keeps their volumes. Missing containers are ignored. @throws
  * StackError, or the signal's reason when aborted, which may leave the current container stopped
  */
-export async function removeServices({
-  cli,
-  leavers,
-  onRemove = () => {},
-  signal,
-}: {
+export async function removeServices(options: {
   readonly cli: RunSubprocess;
   readonly leavers: readonly Pick<DepartingContainer, 'name' | 'service'>[];
   readonly onRemove?: (service: string) => void;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
+  const { cli, leavers, onRemove = () => {}, signal } = options;
   for (const { name, service } of leavers) {
     signal?.throwIfAborted();
     onRemove(service);
-    for (const [verb, doing] of [
-      ['stop', 'stopping'],
-      ['rm', 'removing'],
-    ] as const) {
+    for (const [verb, gerund] of Object.entries({ stop: 'stopping', rm: 'removing' })) {
       const result = await cli([verb, name], { signal, timeoutMs: removeTimeoutMs });
-      if (!/no such container/i.test(result.stderr)) requireSuccess(result, `${doing} ${service}`);
+      if (!/no such container/i.test(result.stderr)) requireSuccess(result, `${gerund} ${service}`);
     }
   }
 }

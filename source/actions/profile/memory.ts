@@ -11,14 +11,10 @@ const pathOf = (env: NodeJS.ProcessEnv, project: string): string => join(stateDi
 
 /** Returns an empty record if nothing has been measured yet. */
 export async function readKnownMemory(env: NodeJS.ProcessEnv, project: string): Promise<KnownMemory> {
-  const text = await readFile(pathOf(env, project), 'utf8').catch(() => '{}');
-  const services = Object.entries(fieldsOf(parseJsonOrNull(text)));
-  return Object.fromEntries(
-    services.flatMap(([name, value]) => {
-      const bytes = numberOrNull(value);
-      return bytes === null ? [] : [[name, bytes]];
-    }),
-  );
+  const parsed = readFile(pathOf(env, project), 'utf8').then(JSON.parse);
+  const saved = fieldsOf(await parsed.catch(() => null)); // missing, or partly written by another process
+  const sizes = Object.entries(saved).map(([name, value]) => [name, numberOrNull(value)]);
+  return Object.fromEntries(sizes.filter(([, bytes]) => bytes !== null));
 }
 
 /** Merges current memory usage into the saved values. Write errors are ignored: the values only feed estimates. */
@@ -32,12 +28,4 @@ export async function saveMemoryUsage(
   );
   const known = { ...(await readKnownMemory(env, project)), ...Object.fromEntries(now) };
   await writePrivately(pathOf(env, project), `${JSON.stringify(known, null, 2)}\n`).catch(() => {});
-}
-
-function parseJsonOrNull(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return null; // partly written by another process: treat it as empty
-  }
 }

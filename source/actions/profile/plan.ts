@@ -7,7 +7,7 @@ import type { PlannedSwitchover, ProfileStep } from '../../systems/kit/actions/s
 import { containerRow, memberOfTarget } from '../../systems/kit/actions/targets.ts';
 import { composeStartArgs } from '../../systems/kit/preview.ts';
 import { describeProfileEffects, describeUnknownEffects } from './effects.ts';
-import { type ProfileFacts, servicesToStart } from './facts.ts';
+import { createBlocker, type ProfileBlocker, type ProfileFacts, servicesToStart } from './facts.ts';
 import { planLeadershipMoves } from './leave-moves.ts';
 import { type DepartingContainer, removeCommandText, sortInRemovalOrder } from './leave-remove.ts';
 import type { ProfilePlan } from './types.ts';
@@ -20,29 +20,33 @@ export function planProfile(facts: ProfileFacts, wanted: string): ProfilePlan {
   const { systems, project, seen, containers, settings } = facts;
   const services = servicesOf(project.file, wanted);
   const staying = new Set(services.map(({ name }) => name));
-  const coming = servicesToStart(services, containers).map(({ name }) => name);
+  const starting = servicesToStart(services, containers).map(({ name }) => name);
   const { moves, missing } =
     seen === null ? { moves: [], missing: [] } : planLeadershipMoves(systems, seen, staying, settings);
-  const leavers = containersToRemove(facts, staying, moves);
+  const departing = containersToRemove(facts, staying, moves);
   const steps: readonly ProfileStep[] = [
-    ...startStep(project.name, wanted, coming),
+    ...startStep(project.name, wanted, starting),
     ...moves.flatMap(({ system, steps }) => steps(settings[system] ?? {})),
-    ...leavers.map((leaver) => removeStep(leaver)),
-    ...forgetSteps(facts, staying, leavers),
+    ...departing.map(removeStep),
+    ...forgetSteps(facts, staying, departing),
   ];
   const done = steps.length === 0 && seen?.report.verdict.level === 'ok';
+  const existing = containers.map(({ service }) => service);
+  const blockers = blockersOf(facts, wanted, [
+    ...pausedBlockers(facts),
+    ...unresponsiveBlockers(facts, staying),
+    ...missing.map((message) => createBlocker('precondition.cannot-remove-members', message)),
+  ]);
   return {
-    from: rosterOf(
-      project.file,
-      containers.map(({ service }) => service),
-    ).profile,
+    from: rosterOf(project.file, existing).profile,
     to: wanted,
     steps: done ? [] : [...steps, awaitStep(wanted)],
-    memory: memoryOf(facts, coming, leavers),
+    memory: memoryOf(facts, starting, departing),
     moves: moves.map(({ system, from, to }) => ({ system, from, to })),
-    effects: describeProfileEffects({ facts, wanted, coming, leavers, moves }),
-    unknown: describeUnknownEffects(facts, leavers),
-    missing: blockersOf(facts, wanted, [...pausedBlockers(facts), ...unresponsiveBlockers(facts, staying), ...missing]),
+    effects: describeProfileEffects({ facts, wanted, starting, departing, moves }),
+    unknown: describeUnknownEffects(facts, departing),
+    missing: blockers.map(({ message }) => message),
+    missingCodes: blockers.map(({ code }) => code),
   };
 }
 
@@ -67,27 +71,26 @@ function containersToRemove(
   );
 }
 
-function startStep(project: string, wanted: string, coming: readonly string[]): readonly ProfileStep[] {
-  if (coming.length === 0) return [];
-  const literal = ['docker', 'compose', '--project-name', project, '--profile', wanted, ...composeStartArgs(coming)];
-  const text = `${list(coming)} start${coming.length === 1 ? 's' : ''}`;
-  return [{ kind: 'start', names: coming, text, literal: literal.join(' ') }];
+function startStep(project: string, wanted: string, starting: readonly string[]): readonly ProfileStep[] {
+  if (starting.length === 0) return [];
+  const literal = ['docker', 'compose', '--project-name', project, '--profile', wanted, ...composeStartArgs(starting)];
+  return [{ kind: 'start', names: starting, text: `start ${list(starting)}`, literal: literal.join(' ') }];
 }
 
-const removeStep = (leaver: DepartingContainer): ProfileStep => ({
+const removeStep = (container: DepartingContainer): ProfileStep => ({
   kind: 'remove',
-  names: [leaver.service],
-  text: `${leaver.service} stops and its container goes; its volumes stay`,
-  literal: removeCommandText(leaver),
+  names: [container.service],
+  text: `stop and remove ${container.service}; its volumes are kept`,
+  literal: removeCommandText(container),
 });
 
 /** Returns the steps that make the remaining members forget the permanently removed ones. */
 function forgetSteps(
   { systems, seen }: ProfileFacts,
   staying: ReadonlySet<string>,
-  leavers: readonly DepartingContainer[],
+  departing: readonly DepartingContainer[],
 ): readonly ProfileStep[] {
-  const gone = new Set(leavers.map(({ role }) => role));
+  const gone = new Set(departing.map(({ role }) => role));
   return systems.flatMap(({ system, leaving }) => {
     const members = seen?.snapshot[system] ?? [];
     const names = members.flatMap((member) => {
@@ -101,31 +104,32 @@ function forgetSteps(
 const awaitStep = (wanted: string): ProfileStep => ({
   kind: 'await',
   names: [],
-  text: `waits until the profile "${wanted}" is whole: verdict ok`,
+  text: `wait until all services of profile "${wanted}" are healthy`,
   literal: '',
 });
 
 function memoryOf(
   { project, seen, knownMemory, availableBytes }: ProfileFacts,
-  coming: readonly string[],
-  leavers: readonly DepartingContainer[],
+  starting: readonly string[],
+  departing: readonly DepartingContainer[],
 ): ProfilePlan['memory'] {
   const limits = new Map(project.file.services.map((service) => [service.name, service.memoryLimitBytes ?? 0]));
   const rows = seen?.report.containers ?? [];
   const used = (container: string) => rows.find(({ name }) => name === container)?.memoryBytes ?? 0;
   return {
-    needsBytes: coming.reduce((sum, name) => sum + (knownMemory[name] ?? limits.get(name) ?? 0), 0),
-    freesBytes: leavers.reduce((sum, { name }) => sum + used(name), 0),
-    measured: coming.every((name) => knownMemory[name] !== undefined),
+    needsBytes: starting.reduce((sum, name) => sum + (knownMemory[name] ?? limits.get(name) ?? 0), 0),
+    freesBytes: departing.reduce((sum, { name }) => sum + used(name), 0),
+    measured: starting.every((name) => knownMemory[name] !== undefined),
     availableBytes,
   };
 }
 
 /** Returns the blockers. If the stack must first be started with `up`, that is the only one reported. */
-function blockersOf(facts: ProfileFacts, wanted: string, others: readonly string[]): readonly string[] {
-  if (!isDataStoreDown(facts)) return [...new Set([...facts.inTheWay, ...others])];
-  const { name } = facts.project;
-  return [`"${name}" does not run, or not all of its core: run paws-top up ${wanted}, which also knows who may lead`];
+function blockersOf(facts: ProfileFacts, wanted: string, others: readonly ProfileBlocker[]): readonly ProfileBlocker[] {
+  const unique = new Map([...facts.inTheWay, ...others].map((blocker) => [blocker.message, blocker]));
+  if (!isDataStoreDown(facts)) return [...unique.values()];
+  const message = `a database of "${facts.project.name}" is not running; run paws-top up ${wanted} to start it safely`;
+  return [createBlocker('precondition.stack-not-running', message)];
 }
 
 /** Whether all members of a data store are down. Only `up` can then decide from their data which one may be leader. */
@@ -138,30 +142,27 @@ function isDataStoreDown({ systems, project, containers }: ProfileFacts): boolea
   });
 }
 
-function pausedBlockers({ containers }: ProfileFacts): readonly string[] {
+function pausedBlockers({ containers }: ProfileFacts): readonly ProfileBlocker[] {
   const names = containers.filter(({ state }) => state === 'paused').map(({ service }) => service);
   if (names.length === 0) return [];
-  return [
-    `${list(names)} ${names.length === 1 ? 'is' : 'are'} paused: resume ${names.length === 1 ? 'it' : 'them'} first`,
-  ];
+  const problem = names.length === 1 ? 'is paused; unpause it' : 'are paused; unpause them';
+  return [createBlocker('precondition.paused', `${list(names)} ${problem} first`)];
 }
 
 /** Reports remaining members that do not respond: they must be healthy before any service is removed. */
 function unresponsiveBlockers(
   { systems, project, seen, containers }: ProfileFacts,
   staying: ReadonlySet<string>,
-): readonly string[] {
+): readonly ProfileBlocker[] {
   const leaves = containers.some(
     ({ service }) => project.file.services.some(({ name }) => name === service) && !staying.has(service),
   );
   if (!leaves || seen === null) return [];
-  const rows: readonly RowReading[] = systems.flatMap(
-    ({ system }) => [...(seen.report[system]?.members ?? [])] as RowReading[],
-  );
+  const rows = systems.flatMap(({ system }) => [...(seen.report[system]?.members ?? [])] as RowReading[]);
   return rows.flatMap(({ name, container, reading }) => {
-    const containerState = seen.report.containers.find((row) => row.name === container);
-    const runs =
-      containerState?.state === 'running' && containerState.service !== null && staying.has(containerState.service);
-    return runs && reading !== 'ok' ? [`${name} stays, but does not answer: wait until it does, or restart it`] : [];
+    const row = seen.report.containers.find((each) => each.name === container);
+    if (reading === 'ok' || row?.state !== 'running' || row.service === null || !staying.has(row.service)) return [];
+    const message = `${name} is needed in the new profile but did not answer; wait for it to recover, or restart it`;
+    return [createBlocker('precondition.member-unresponsive', message)];
   });
 }

@@ -16,10 +16,8 @@ export async function volumesOf(cli: RunSubprocess, project: string): Promise<Re
   const names = await runVolumeCommand('ls', '--quiet', '--filter', label);
   // Podman's `volume ls` cannot print individual labels, so use `volume inspect`.
   const format = '{{index .Labels "com.docker.compose.volume"}} {{.Name}}';
-  const pairs =
-    names.length === 0
-      ? []
-      : (await runVolumeCommand('inspect', '--format', format, ...names)).map((line) => line.split(' '));
+  if (names.length === 0) return new Map();
+  const pairs = (await runVolumeCommand('inspect', '--format', format, ...names)).map((line) => line.split(' '));
   return new Map(pairs.flatMap(([key = '', name = '']) => (key === '' || name === '' ? [] : [[key, name] as const])));
 }
 

@@ -16,7 +16,6 @@ export type ProfileRun = {
   readonly plan: ProfilePlan;
   readonly say: (text: string) => void;
   readonly signal: AbortSignal;
-  /** Called when each step starts. */
   readonly onStep?: (step: ProfileStep) => void;
   /** Receives transient progress text for the current step; it does not need to be logged. */
   readonly onDetail?: (text: string) => void;
@@ -31,37 +30,36 @@ const convergeMs = 20_000;
  * same profile change again resumes it. @throws StackError, or the signal's reason when aborted
  */
 export async function runProfile(run: ProfileRun): Promise<void> {
-  const { means, plan, say, signal, onStep = () => {} } = run;
+  const { means, plan, say, signal, onDetail, onStep = () => {} } = run;
   if (plan.steps.length === 0) return;
   const [compose, systems] = await Promise.all([means.compose(), loadOperableSystems()]);
   const { name: project, file } = compose.project;
   const staying = new Set(servicesOf(file, plan.to).map(({ name }) => name));
   const saveMemory = async () => saveMemoryUsage(means.env, project, means.seen()?.report.containers ?? []);
-  const of = (kind: string) => plan.steps.filter((step) => step.kind === kind);
+  const stepsOf = (kind: string) => plan.steps.filter((step) => step.kind === kind);
   const release = await means.keep(`change of profile to ${plan.to}`, []);
   try {
-    for (const step of of('start')) {
+    for (const step of stepsOf('start')) {
       onStep(step);
-      const onDetail = run.onDetail;
       await startContainers(compose.with([plan.to]), composeStartArgs(step.names), { project, signal, onDetail });
     }
     signal.throwIfAborted();
-    if (of('start').length > 0) await undoLeftoverChanges(means);
-    const leaving = of('remove');
+    if (stepsOf('start').length > 0) await undoLeftoverChanges(means);
+    const leaving = stepsOf('remove');
     if (leaving.length > 0) {
       // Run this even if no switchover was planned: the leaders may have changed since.
-      const moving = (kind: string) => onStep(of(kind)[0] ?? unplannedSwitchoverStep(kind));
+      const moving = (kind: string) => onStep(stepsOf(kind)[0] ?? unplannedSwitchoverStep(kind));
       await moveLeadership({ means, staying, say, signal, onStep: moving });
       await saveMemory();
-      await remove(run, leaving, onStep);
+      await runRemoveSteps(run, leaving);
     }
     for (const { leaving: { forget } = {} } of systems) {
-      for (const step of forget === undefined ? [] : of(forget.kind)) {
+      for (const step of forget === undefined ? [] : stepsOf(forget.kind)) {
         onStep(step);
         await forget?.run(means, { say, signal });
       }
     }
-    for (const step of of('await')) {
+    for (const step of stepsOf('await')) {
       onStep(step);
       await waitForProfileHealthy(run, staying, systems);
     }
@@ -74,21 +72,17 @@ export async function runProfile(run: ProfileRun): Promise<void> {
 const unplannedSwitchoverStep = (kind: string): ProfileStep => ({
   kind,
   names: [],
-  text: 'leadership has moved since the plan was made, and moves again',
+  text: 'switch over: the leader has changed since the plan was made',
   literal: '',
 });
 
-async function remove(
-  { means, signal }: ProfileRun,
-  steps: readonly ProfileStep[],
-  onStep: (step: ProfileStep) => void,
-): Promise<void> {
+async function runRemoveSteps({ means, signal, onStep }: ProfileRun, steps: readonly ProfileStep[]): Promise<void> {
   const containers = await means.containers();
   for (const step of steps) {
     const leavers = containers.flatMap(({ container: { name, service } }) =>
       service !== null && step.names.includes(service) ? [{ name, service }] : [],
     );
-    onStep(step);
+    onStep?.(step);
     await removeServices({ cli: means.cli, leavers, signal });
   }
 }
@@ -109,19 +103,19 @@ async function waitForProfileHealthy(
       [...staying].every((service) => present.has(service))
     );
   };
-  const waitOptions = { what: `the profile "${plan.to}" is whole`, signal };
-  const soon = await means
+  const waitOptions = { what: `all services of profile "${plan.to}" are healthy`, signal };
+  const converged = await means
     .until(isProfileHealthy, { ...waitOptions, deadlineMs: convergeMs })
     .catch((error: unknown) => {
       if (error instanceof StackError && error.kind === 'timeout') return null;
       throw error;
     });
-  if (soon !== null) return;
+  if (converged !== null) return;
   const { reasons } = means.seen()?.report.verdict ?? { reasons: [] };
   for (const { leaving: { forget } = {} } of systems) {
-    const remedy = reasons.length === 0 ? null : (forget?.cures(reasons) ?? null);
-    if (remedy === null) continue;
-    say(`${reasons[0]?.text}: ${remedy}`);
+    const fix = reasons.length === 0 ? null : (forget?.cures(reasons) ?? null);
+    if (fix === null) continue;
+    say(`${reasons[0]?.text}: ${fix}`);
     await forget?.run(means, { say, signal });
   }
   await means
@@ -129,6 +123,6 @@ async function waitForProfileHealthy(
     .catch((error: unknown) => {
       const why = means.seen()?.report.verdict.reasons[0]?.text;
       if (!(error instanceof StackError) || why === undefined) throw error;
-      throw new StackError(error.kind, `${error.message}; ${why}`, { cause: error });
+      throw new StackError(error.code, `${error.message}; ${why}`, { cause: error });
     });
 }

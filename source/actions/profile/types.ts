@@ -1,3 +1,4 @@
+import type { ErrorCode } from '../../base/errors.ts';
 import type { SystemName } from '../../base/topology.ts';
 import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
 
@@ -23,4 +24,6 @@ export type ProfilePlan = {
   readonly unknown: readonly string[];
   /** Messages that explain why the plan cannot run now; empty if it can. */
   readonly missing: readonly string[];
+  /** The code of each message in `missing`. */
+  readonly missingCodes: readonly ErrorCode[];
 };

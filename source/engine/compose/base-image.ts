@@ -14,7 +14,7 @@ const debianImage = 'debian:trixie-slim';
 /** Uses its own name because the image built by mmdebstrap is not the official Debian image. */
 const localImage = 'paws-top/base:trixie';
 /** If the image can be built locally, building beats waiting for a slow registry. Otherwise pulling is the only option. */
-const pullTimeoutMs = { makeable: 20_000, else: 300_000 };
+const pullTimeoutMs = { buildable: 20_000, otherwise: 300_000 };
 const treePrefix = 'base-image-';
 
 export type BaseImageOptions = {
@@ -38,12 +38,10 @@ export function baseKind(wanted: string | undefined): string {
   return wanted === undefined || wanted === debianImage || wanted === localImage ? '' : wanted;
 }
 
-/** The apt packages needed to build a base image. */
 export const baseImagePackages = ['mmdebstrap', 'debian-archive-keyring'] as const;
 
-/** A Debian root filesystem being built as a tar archive. The build can start before an engine is available. */
+/** A running build of a Debian root filesystem; it needs no engine. `archive` is the path of the resulting tar file. */
 export type RootfsBuild = {
-  /** The archive's path. */
   readonly archive: Promise<string>;
   /** Stops the build if it is still running and removes its files. */
   end(): Promise<void>;
@@ -61,17 +59,15 @@ export function startRootfsBuild(options: Omit<BaseImageOptions, 'wanted' | 'cli
     async end() {
       ended.abort();
       await archive.catch(() => {});
-      const made = await folder.catch(() => null);
-      if (made !== null) await removeTree(options.run, made);
+      const path = await folder.catch(() => null);
+      if (path !== null) await removeTree(options.run, path);
     },
   };
 }
 
 /**
- * Returns the name of the base image for all other images: the configured one, else Debian's if present or pullable,
- * else one built by mmdebstrap from this machine's Debian mirror. If a build is already running, the first to finish
- * wins.
- * @throws StackError `precondition` with instructions if no image can be obtained
+ * Returns the base image: the configured one, else Debian's if present or pullable, else one built by mmdebstrap. If a
+ * build is already running, it races the pull. @throws StackError `precondition` with instructions if all of them fail
  */
 export async function ensureBaseImage(options: BaseImageOptions): Promise<string> {
   const { wanted, cli, run, say, signal } = options;
@@ -80,13 +76,13 @@ export async function ensureBaseImage(options: BaseImageOptions): Promise<string
     if ((await cli(['image', 'inspect', '--format', '{{.Id}}', name], { signal })).exitCode === 0) return name;
   }
   const canBuild = options.machine.root && options.machine.has.apt;
-  const why = await pull(options, canBuild ? pullTimeoutMs.makeable : pullTimeoutMs.else);
+  const why = await pull(options, canBuild ? pullTimeoutMs.buildable : pullTimeoutMs.otherwise);
   if (why === null) return debianImage;
   if (!canBuild) throw baseImageUnavailableError(why);
-  say(`${debianImage} cannot be pulled; making ${localImage} instead`);
-  const begun = (await options.tree?.archive.catch(() => null)) ?? null;
-  if (begun !== null) {
-    await importTree(options, begun);
+  say(`cannot pull ${debianImage}; building ${localImage} instead`);
+  const prebuilt = (await options.tree?.archive.catch(() => null)) ?? null;
+  if (prebuilt !== null) {
+    await importTree(options, prebuilt);
     return localImage;
   }
   if ((await run(['mmdebstrap', '--version'])).exitCode === 127) await installMmdebstrap(options);
@@ -107,18 +103,18 @@ async function pull({ cli, say, signal, tree }: BaseImageOptions, timeoutMs: num
     timeoutMs,
     signal: AbortSignal.any([ended.signal, ...(signal === undefined ? [] : [signal])]),
   });
-  const made = tree?.archive.then(
+  const built = tree?.archive.then(
     () => null,
     () => pulling,
   );
-  const pulled = await Promise.race([pulling, ...(made === undefined ? [] : [made])]);
+  const pulled = await Promise.race([pulling, ...(built === undefined ? [] : [built])]);
   if (pulled === null) {
     pulling.catch(() => {}); // aborted on purpose
     ended.abort();
-    return 'slower than making one';
+    return 'the local build finished first';
   }
   if (pulled.exitCode === 0) return null;
-  return pulled.exitCode === 124 ? `not done within ${timeoutMs / 1000} s` : lastLines(pulled, 1);
+  return pulled.exitCode === 124 ? `timed out after ${timeoutMs / 1000} s` : lastLines(pulled, 1);
 }
 
 async function newFolder({ run, workFolder }: Pick<BaseImageOptions, 'run' | 'workFolder'>): Promise<string> {
@@ -132,7 +128,7 @@ async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tre
   const { run, machine, say, onDetail, signal } = options;
   const archive = join(folder, 'tree.tar');
   const mirror = machine.os.id === 'debian' ? debianMirror(machine.aptSources) : null;
-  say('mmdebstrap: Debian trixie, minimal, signatures checked');
+  say('building a minimal Debian trixie with mmdebstrap (signatures are verified)');
   const settings = [...dpkgSettings, ...unneeded.map((path) => `path-exclude=${path}`)].map(
     (setting) => `--dpkgopt=${setting}`,
   );
@@ -141,13 +137,13 @@ async function bootstrap(options: Omit<BaseImageOptions, 'wanted' | 'cli' | 'tre
     if (at !== undefined) onDetail?.(at);
   };
   // The engine creates /dev for each container.
-  const made = ['mmdebstrap', '--variant=minbase', '--skip=output/dev', ...settings, 'trixie', archive];
-  await runOrThrow(run, [...made, ...(mirror === null ? [] : [mirror])], { signal, onLine, env: { TMPDIR: folder } });
+  const argv = ['mmdebstrap', '--variant=minbase', '--skip=output/dev', ...settings, 'trixie', archive];
+  await runOrThrow(run, [...argv, ...(mirror === null ? [] : [mirror])], { signal, onLine, env: { TMPDIR: folder } });
   return archive;
 }
 
 async function importTree({ cli, say, signal }: BaseImageOptions, archive: string): Promise<void> {
-  say(`importing it as ${localImage}`);
+  say(`importing the root filesystem as ${localImage}`);
   await runOrThrow(cli, ['import', archive, localImage], { signal });
 }
 
@@ -177,17 +173,15 @@ async function removeTree(run: RunSubprocess, folder: string): Promise<void> {
 async function runOrThrow(run: RunSubprocess, argv: readonly string[], options: SubprocessOptions): Promise<void> {
   const result = await run(argv, options);
   if (result.exitCode === 0) return;
-  throw new StackError('rejected', `\`${argv[0]} ${argv[1] ?? ''}\` failed:\n${lastLines(result, 10)}`);
+  throw new StackError('rejected.command-failed', `\`${argv[0]} ${argv[1] ?? ''}\` failed:\n${lastLines(result, 10)}`);
 }
 
 function baseImageUnavailableError(why: string): StackError {
-  return new StackError(
-    'precondition',
-    [
-      `the base image ${debianImage} cannot be pulled (${why}). Either run again when a registry can be reached, name an image`,
-      'of Debian trixie that you have with PAWS_BASE_IMAGE=…, or make one on a Debian machine:',
-      '  sudo apt-get install -y mmdebstrap',
-      `  sudo mmdebstrap --variant=minbase trixie | docker import - ${localImage}`,
-    ].join('\n'),
-  );
+  const lines = [
+    `cannot pull the base image ${debianImage} (${why}). Try again when a registry is reachable, set`,
+    'PAWS_BASE_IMAGE=… to a Debian trixie image that you already have, or build one on a Debian machine:',
+    '  sudo apt-get install -y mmdebstrap',
+    `  sudo mmdebstrap --variant=minbase trixie | docker import - ${localImage}`,
+  ];
+  return new StackError('precondition.no-base-image', lines.join('\n'));
 }

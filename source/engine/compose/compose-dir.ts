@@ -8,5 +8,5 @@ export function composeDir(from: string = import.meta.dirname): string {
     const candidate = join(folder, 'compose');
     if (existsSync(join(candidate, 'compose.yaml'))) return candidate;
   }
-  throw new StackError('internal', 'the compose/ folder is missing from this installation: install paws-top again');
+  throw new StackError('internal', 'the compose/ folder is missing from this installation; reinstall paws-top');
 }

@@ -25,12 +25,10 @@ export async function affectsOtherContainers(
   );
 }
 
-async function dryRun(
-  compose: Compose,
-  args: readonly string[],
-): Promise<readonly { readonly container: string; readonly step: string }[]> {
+async function dryRun(compose: Compose, args: readonly string[]): Promise<{ container: string; step: string }[]> {
   const result = await compose(['--dry-run', ...args]);
-  if (result.exitCode !== 0) throw new StackError('rejected', `Compose can't tell: ${lastLines(result, 1)}`);
+  if (result.exitCode !== 0)
+    throw new StackError('rejected.command-failed', `the Compose dry run failed: ${lastLines(result, 1)}`);
   const lines = [...`${result.stdout}\n${result.stderr}`.matchAll(/Container (\S+)\s+(\w+)\s*$/gm)];
   return lines.map(([, container = '', step = '']) => ({ container, step }));
 }

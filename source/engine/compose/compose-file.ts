@@ -1,4 +1,4 @@
-import { parseYaml } from '../yaml.ts';
+import { isRecord, parseYaml } from '../yaml.ts';
 import { interpolate, onlyVariable, type Variables } from './compose-variables.ts';
 
 export type PublishedPort = {
@@ -45,22 +45,17 @@ export function parseComposeFile(
   variables: Variables,
   overrides: readonly string[] = [],
 ): ComposeFile | null {
-  const raw = overrides
-    .map((one) => parseYaml(one))
-    .reduce<unknown>((base, over) => mergeConfig(base, over), parseYaml(text));
+  const raw = overrides.reduce<unknown>((base, override) => mergeConfig(base, parseYaml(override)), parseYaml(text));
   if (!isRecord(raw) || !isRecord(raw.services)) return null;
   const services = Object.entries(raw.services).map(([name, body]) =>
     serviceOf(name, isRecord(body) ? body : {}, variables),
   );
+  const required = [text, ...overrides].join('\n').matchAll(/\$\{(\w+):?\?/g);
   return {
     name: typeof raw.name === 'string' ? interpolate(raw.name, variables) : null,
     services,
-    subnets: Object.values(isRecord(raw.networks) ? raw.networks : {}).flatMap((network) =>
-      subnetsOf(network, variables),
-    ),
-    requiredVariables: [
-      ...new Set([...[text, ...overrides].join('\n').matchAll(/\$\{(\w+):?\?/g)].map((match) => match[1] ?? '')),
-    ],
+    subnets: networksOf(raw).flatMap((network) => subnetsOf(network, variables)),
+    requiredVariables: [...new Set([...required].map((match) => match[1] ?? ''))],
   };
 }
 
@@ -69,11 +64,11 @@ export const needsComposeToResolve = (text: string): boolean =>
   /(^|[\s{,"])(include|extends)"?\s*:|!(reset|override)\b/m.test(text);
 
 /** Returns the profiles that the file defines, in file order. */
-export function profilesOf(file: ComposeFile): string[] {
-  return [...new Set(file.services.flatMap((service) => service.profiles))];
-}
+export const profilesOf = ({ services }: ComposeFile): string[] => [
+  ...new Set(services.flatMap((one) => one.profiles)),
+];
 
-/** The services that a profile starts. */
+/** Returns the services that a profile starts. */
 export const servicesOf = (file: ComposeFile, profile: string | null): readonly ComposeService[] =>
   servicesOfProfiles(file, profile === null ? [] : [profile]);
 
@@ -86,6 +81,7 @@ export const servicesOfProfiles = ({ services }: ComposeFile, active: readonly s
 function serviceOf(name: string, body: Record<string, unknown>, variables: Variables): ComposeService {
   const text = (value: unknown) => interpolate(String(value ?? ''), variables);
   const environment = Object.entries(pairs(body.environment));
+  const addresses = networksOf(body).flatMap((network) => [network.ipv4_address, network.ipv6_address]);
   return {
     name,
     profiles: list(body.profiles).map(text),
@@ -97,14 +93,7 @@ function serviceOf(name: string, body: Record<string, unknown>, variables: Varia
     memoryLimitBytes: bytesOf(text(body.mem_limit)) ?? bytesOf(text(deployLimit(body))),
     buildTarget: buildTargetOf(body.build, text),
     volumes: list(body.volumes).flatMap((volume) => volumeOf(volume, text)),
-    aliases: [
-      ...[body.hostname, body.container_name],
-      ...Object.values(isRecord(body.networks) ? body.networks : {}).flatMap((network) =>
-        isRecord(network) ? [network.ipv4_address, network.ipv6_address] : [],
-      ),
-    ]
-      .map(text)
-      .filter((alias) => alias !== ''),
+    aliases: [body.hostname, body.container_name, ...addresses].map(text).filter((alias) => alias !== ''),
     required: Object.fromEntries(
       environment.flatMap(([key, value]) => {
         const variable = /^\$\{(\w+):?\?[^}]*\}$/.exec(value)?.[1];
@@ -116,10 +105,8 @@ function serviceOf(name: string, body: Record<string, unknown>, variables: Varia
 
 /** Parses the short (`127.0.0.1:6379:6379/tcp`) or long port syntax. Skips ranges and engine-assigned ports. */
 function portOf(port: unknown, variables: Variables): PublishedPort[] {
-  const long = isRecord(port);
-  const published = long ? String(port.published ?? '') : splitPort(String(port)).published;
-  const { hostIp, target } = long
-    ? { hostIp: String(port.host_ip ?? ''), target: String(port.target ?? '') }
+  const { hostIp, published, target } = isRecord(port)
+    ? { hostIp: String(port.host_ip ?? ''), published: String(port.published ?? ''), target: String(port.target ?? '') }
     : splitPort(String(port));
   const hostPort = Number(interpolate(published, variables));
   const inner = Number(interpolate(target, variables).split('/')[0]);
@@ -143,8 +130,11 @@ function volumeOf(volume: unknown, text: (value: unknown) => string): { name: st
   return /^[\w][\w.-]*$/.test(name) && target !== '' ? [{ name, target }] : [];
 }
 
-function subnetsOf(network: unknown, variables: Variables): { cidr: string; variable: string | null }[] {
-  if (!isRecord(network) || !isRecord(network.ipam)) return [];
+const networksOf = ({ networks }: Record<string, unknown>) =>
+  Object.values(isRecord(networks) ? networks : {}).filter(isRecord);
+
+function subnetsOf(network: Record<string, unknown>, variables: Variables): ComposeFile['subnets'] {
+  if (!isRecord(network.ipam)) return [];
   return list(network.ipam.config).flatMap((entry) =>
     isRecord(entry) && typeof entry.subnet === 'string'
       ? [{ cidr: interpolate(entry.subnet, variables), variable: /\$\{(\w+)/.exec(entry.subnet)?.[1] ?? null }]
@@ -192,14 +182,7 @@ function pairs(value: unknown): Record<string, string> {
   );
 }
 
-function toArgv(value: unknown): string[] {
-  return typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : list(value).map(String);
-}
+const toArgv = (value: unknown): string[] =>
+  typeof value === 'string' ? value.split(/\s+/).filter(Boolean) : list(value).map(String);
 
-function list(value: unknown): unknown[] {
-  return Array.isArray(value) ? value : [];
-}
-
-function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
+const list = (value: unknown): unknown[] => (Array.isArray(value) ? value : []);

@@ -9,7 +9,6 @@ import { isShipped } from './shipped.ts';
 /** Generated compose files can be much larger than files written by hand. */
 const maxComposeBytes = 4 * 2 ** 20;
 
-/** The files that define a Compose project. */
 export type ComposeFiles = {
   readonly path: string;
   /** Override files that are merged into `path`, in order. */

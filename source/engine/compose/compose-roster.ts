@@ -31,6 +31,6 @@ export function rosterOf(file: ComposeFile, existing: Iterable<string>, active: 
 export function requireProfile(file: ComposeFile, profile: string): void {
   const allowed = profilesOf(file);
   if (allowed.includes(profile)) return;
-  const hint = allowed.length === 0 ? 'the compose file has no profiles' : `allowed are ${allowed.join(', ')}`;
-  throw new StackError('usage', `unknown profile "${profile}"; ${hint}`);
+  const hint = allowed.length === 0 ? 'the compose file has no profiles' : `available profiles: ${allowed.join(', ')}`;
+  throw new StackError('usage.unknown-profile', `unknown profile "${profile}"; ${hint}`);
 }

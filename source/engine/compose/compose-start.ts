@@ -11,12 +11,7 @@ const retryDelayMs = 1_000;
 export async function startContainers(
   compose: Compose,
   argv: readonly string[],
-  {
-    project,
-    deadlineMs = 300_000,
-    signal,
-    onDetail = () => {},
-  }: {
+  options: {
     readonly project: string;
     /** Timeout for each attempt. */
     readonly deadlineMs?: number;
@@ -24,12 +19,10 @@ export async function startContainers(
     readonly onDetail?: ((text: string) => void) | undefined;
   },
 ): Promise<void> {
+  const { project, deadlineMs = 300_000, signal, onDetail = () => {} } = options;
+  const onLine = (line: string) => onDetail(composeStep(line, project) ?? '');
   for (let tries = 1; ; tries++) {
-    const result = await compose(argv, {
-      signal,
-      timeoutMs: deadlineMs,
-      onLine: (line) => onDetail(composeStep(line, project) ?? ''),
-    });
+    const result = await compose(argv, { signal, timeoutMs: deadlineMs, onLine });
     if (result.exitCode === 0) return;
     if (tries === maxAttempts || !/conflict|already in use|is not running|no such container/i.test(result.stderr)) {
       requireSuccess(result, 'starting the containers');

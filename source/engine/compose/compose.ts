@@ -9,13 +9,8 @@ import type { Variables } from './compose-variables.ts';
 import { secretsFile } from './secrets.ts';
 
 /** A Compose project. `own` is true if its main file is the one that paws-top ships. */
-export type ComposeProject = {
+export type ComposeProject = Omit<ComposeFiles, 'envFiles'> & {
   readonly name: string;
-  readonly path: string;
-  /** Override files, merged into `path` from first to last. */
-  readonly overrides: readonly string[];
-  /** The base folder for relative paths in the files. */
-  readonly folder: string;
   /** Env files that supply variables; the last one wins. Does not include paws-top's secrets file. */
   readonly envFiles: readonly string[];
   readonly own: boolean;
@@ -43,10 +38,10 @@ export async function openComposeProject(options: {
   const { path, overrides, folder } = files;
   const own = path === shipped.path;
   const { texts, envFiles, defaults } = await readComposeFiles(files, options.env);
-  const given: Record<string, string | undefined> = { ...defaults, ...options.env };
-  const named = options.project ?? (own ? null : (given.COMPOSE_PROJECT_NAME ?? null));
+  const configured: Record<string, string | undefined> = { ...defaults, ...options.env };
+  const named = options.project ?? (own ? null : (configured.COMPOSE_PROJECT_NAME ?? null));
   const variables = {
-    ...given,
+    ...configured,
     ...(named === null ? {} : { COMPOSE_PROJECT_NAME: named }),
     ...(named !== null && own ? { PAWS_PROJECT: named } : {}),
   };
@@ -56,13 +51,13 @@ export async function openComposeProject(options: {
   const file = canParseDirectly
     ? parseComposeFile(text, variables, more)
     : await resolveWithCompose(run, { ...files, envFiles, name: named });
-  if (file === null) throw new StackError('usage', `${path} is not a compose file`);
-  const name = named ?? normalised(file.name ?? basename(folder));
+  if (file === null) throw new StackError('usage.invalid-compose-file', `${path} is not a valid compose file`);
+  const name = named ?? normalizeName(file.name ?? basename(folder));
   return { name, path, overrides, folder, envFiles, own, file, variables };
 }
 
 /** Normalizes a name taken from the file or its folder, like Compose (compose-go, NormalizeProjectName). */
-function normalised(name: string): string {
+function normalizeName(name: string): string {
   return name
     .toLowerCase()
     .replace(/[^a-z0-9_-]/g, '')
@@ -77,16 +72,19 @@ type ProjectLocation = Pick<ComposeProject, 'path' | 'overrides' | 'folder' | 'e
 async function resolveWithCompose(run: RunSubprocess, place: ProjectLocation): Promise<ComposeFile | null> {
   const compose = await findCompose(run);
   if (compose === null)
-    throw new StackError('precondition', `only Compose can read ${place.path}, and there is no Compose v2 here`);
+    throw new StackError(
+      'precondition.no-compose',
+      `reading ${place.path} requires Compose v2, which is not installed`,
+    );
   // Enable all profiles, or Compose omits the services of inactive ones.
   const argv = [...compose.command, ...projectArgsOf(place), '--profile', '*', 'config', '--format', 'json'];
   const result = await run(argv, { cwd: place.folder, timeoutMs: 20_000 });
   if (result.exitCode === 0) return parseComposeFile(result.stdout, {});
   // Compose's error output is not shown because it may quote a secret.
-  throw new StackError('precondition', `Compose can't read ${place.path}; \`docker compose config\` there says why`);
+  const message = `Compose cannot read ${place.path}; run \`docker compose config\` in its folder for details`;
+  throw new StackError('precondition.invalid-compose-file', message);
 }
 
-/** The Compose arguments that select a project and its files. */
 const projectArgsOf = ({ name, folder, path, overrides, envFiles }: ProjectLocation): readonly string[] => [
   ...['--project-directory', folder],
   ...(name === null ? [] : ['--project-name', name]),
@@ -111,8 +109,8 @@ export function createComposeRunner(
 ): Compose {
   const { project } = options;
   const secrets = secretsFile(options.env, project.name);
-  const given = existsSync(secrets) && project.own;
-  const unsetVariables = given
+  const hasSecrets = existsSync(secrets) && project.own;
+  const unsetVariables = hasSecrets
     ? []
     : project.file.requiredVariables.filter((name) => project.variables[name] === undefined);
   const env = {
@@ -122,7 +120,7 @@ export function createComposeRunner(
   const argv = [
     ...options.command,
     ...['--ansi', 'never', '--progress', 'plain'],
-    ...projectArgsOf({ ...project, envFiles: [...project.envFiles, ...(given ? [secrets] : [])] }),
+    ...projectArgsOf({ ...project, envFiles: [...project.envFiles, ...(hasSecrets ? [secrets] : [])] }),
     ...options.profiles.flatMap((profile) => ['--profile', profile]),
   ];
   return (args, runOptions = {}) =>
@@ -141,27 +139,18 @@ export function composeStep(line: string, project: string): string | null {
 /** Returns the result of a successful command. @throws StackError `rejected` with Compose's last output lines */
 export function requireSuccess(result: RunResult, what: string): RunResult {
   if (result.exitCode === 0) return result;
-  throw new StackError('rejected', `${what} failed: ${lastLines(result, 20)}`);
+  throw new StackError('rejected.command-failed', `${what} failed: ${lastLines(result, 20)}`);
 }
 
-const pluginFolders = [
-  '/usr/local/lib/docker/cli-plugins',
-  '/usr/local/libexec/docker/cli-plugins',
-  '/usr/lib/docker/cli-plugins',
-  '/usr/libexec/docker/cli-plugins',
-];
+const pluginRoots = ['/usr/local/lib', '/usr/local/libexec', '/usr/lib', '/usr/libexec'];
 
 /**
  * Finds the Compose v2 command and its version; null if it is not installed. Tries `docker compose` first, then runs
  * the plugin as a standalone program, for when the CLI does not find the plugin or there is no CLI (Podman).
  */
 export async function findCompose(run: RunSubprocess): Promise<{ command: readonly string[]; version: string } | null> {
-  const candidates = [
-    ['docker', 'compose'],
-    ['docker-compose'],
-    ...pluginFolders.map((at) => [join(at, 'docker-compose')]),
-  ];
-  for (const command of candidates) {
+  const plugins = pluginRoots.map((root) => [join(root, 'docker/cli-plugins/docker-compose')]);
+  for (const command of [['docker', 'compose'], ['docker-compose'], ...plugins]) {
     const result = await run([...command, 'version', '--short'], { timeoutMs: 10_000 });
     const version = /^v?(\d+\.\d+[\w.+-]*)/.exec(result.stdout.trim())?.[1];
     if (result.exitCode === 0 && version !== undefined && Number.parseInt(version, 10) >= 2)

@@ -2,12 +2,7 @@ import { createHash } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-type Stage = {
-  readonly name: string;
-  readonly from: string;
-  readonly text: string;
-  readonly copies: readonly string[];
-};
+type Stage = Readonly<{ name: string; from: string; text: string; copies: readonly string[] }>;
 
 /**
  * Hashes all inputs of one Dockerfile target: the base image name ('' for the default), the stages it needs, and the
@@ -66,10 +61,8 @@ export function onlyStages(text: string, target: string): string {
 
 function copiesOf(line: string): readonly string[] {
   if (!/^(COPY|ADD)\s/i.test(line) || line.includes('--from=')) return [];
-  return line
-    .split(/\s+/)
-    .slice(1, -1)
-    .filter((argument) => !argument.startsWith('--'));
+  const sources = line.split(/\s+/).slice(1, -1);
+  return sources.filter((argument) => !argument.startsWith('--'));
 }
 
 async function hashPath(hash: ReturnType<typeof createHash>, folder: string, path: string): Promise<void> {

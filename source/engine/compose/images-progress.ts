@@ -9,14 +9,13 @@ export function createBuildProgressParser(images: readonly Building[]): (line: s
   let last = '';
   return (line) => {
     if (line.startsWith('Step ')) return parseBuildStep(line);
-    const made = /^#\d+ naming to \S+ .*done/.test(line)
-      ? images.find(({ name }) => line.includes(`/${name}`))
-      : undefined;
-    if (made !== undefined) built.add(made.service);
+    const isDone = /^#\d+ naming to \S+ .*done/.test(line);
+    const finished = isDone ? images.find(({ name }) => line.includes(`/${name}`)) : undefined;
+    if (finished !== undefined) built.add(finished.service);
     // apt-get prints: Get:3 ADDRESS trixie/main amd64 etcd-server amd64 3.5.16-4 [11.3 MB]
     const [, fetched] = /^#\d+ [\d.]+ Get:\d+ \S+ \S+ \S+ (\S+) \S+ \S+ \[/.exec(line) ?? [];
     const text = `${built.size} of ${images.length} built${fetched === undefined ? '' : `; fetching ${fetched}`}`;
-    if (text === last || (fetched === undefined && made === undefined && last !== '')) return null;
+    if (text === last || (fetched === undefined && finished === undefined && last !== '')) return null;
     last = text;
     return text;
   };

@@ -31,10 +31,8 @@ export async function imageStates(options: {
     (service) => service.buildTarget !== null && service.image !== null && needed.has(service.image),
   );
   if (built.length === 0) return [];
-  const present = await imageLabelsOf(
-    options.cli,
-    built.map((service) => service.image ?? ''),
-  );
+  const names = built.map((service) => service.image ?? '');
+  const present = await imageLabelsOf(options.cli, names);
   return Promise.all(
     built.map(async (service): Promise<ImageState> => {
       const name = service.image ?? '';
@@ -46,10 +44,7 @@ export async function imageStates(options: {
   );
 }
 
-/**
- * Builds images and labels them with their context hash; `onStep` receives the progress. The full output goes to
- * `build.log` in the state directory. @throws StackError `rejected` with the last 20 lines
- */
+/** Builds and labels images, logging to `build.log` in the state directory. @throws StackError `rejected` */
 export async function buildImages(options: {
   readonly project: ComposeProject;
   readonly images: readonly ImageState[];
@@ -83,13 +78,13 @@ export async function buildImages(options: {
   const path = join(stateDir(options.env, project.name), 'build.log');
   await writePrivately(path, `${log.join('\n')}\n`);
   if (result.exitCode === 0) return;
-  throw new StackError('rejected', `building the images failed (all of it in ${path}):\n${lastLines(result, 20)}`);
+  throw new StackError(
+    'rejected.build-failed',
+    `building the images failed (full log: ${path}):\n${lastLines(result, 20)}`,
+  );
 }
 
-/**
- * Prunes paws-top images that a newer build replaced (untagged and unused), so they do not fill the disk. A failure
- * only wastes disk space and is not reported.
- */
+/** Prunes paws-top images that a newer build replaced. A failure only wastes disk space and is not reported. */
 export async function pruneReplacedImages(cli: RunSubprocess, signal?: AbortSignal): Promise<void> {
   await cli(['image', 'prune', '--force', '--filter', `label=${contextLabel}`], { signal, timeoutMs: 30_000 });
 }
@@ -101,19 +96,11 @@ export async function imageLabelsOf(
 ): Promise<Map<string, Record<string, string>>> {
   // The command fails if an image is missing, but still prints the others.
   const { stdout } = await cli(['image', 'inspect', ...names]);
-  const images: { RepoTags?: string[]; Config?: { Labels?: Record<string, string> | null } }[] = JSON.parse(
-    stdout || '[]',
-  );
+  type Inspected = { RepoTags?: string[]; Config?: { Labels?: Record<string, string> | null } };
+  const images: Inspected[] = JSON.parse(stdout || '[]');
   // Podman prefixes loaded images with `localhost/` and images built through Compose with `docker.io/`.
-  return new Map(
-    images.flatMap((image) =>
-      (image.RepoTags ?? []).map(
-        (tag) => [tag.replace(/^(localhost|docker\.io)\//, ''), image.Config?.Labels ?? {}] as const,
-      ),
-    ),
-  );
+  const shorten = (tag: string) => tag.replace(/^(localhost|docker\.io)\//, '');
+  return new Map(images.flatMap((one) => (one.RepoTags ?? []).map((tag) => [shorten(tag), one.Config?.Labels ?? {}])));
 }
 
-function withTag(name: string): string {
-  return /:[^/]+$/.test(name) ? name : `${name}:latest`;
-}
+const withTag = (name: string): string => (/:[^/]+$/.test(name) ? name : `${name}:latest`);

@@ -7,7 +7,7 @@ export function listenerOn(port: number): string | null {
     ['/proc/net/tcp', '/proc/net/tcp6'].flatMap((path) => listeningInodes(readTextOrNull(path) ?? '', port)),
   );
   if (inodes.size === 0) return null;
-  const pid = entries('/proc').find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
+  const pid = listOrEmpty('/proc').find((name) => /^\d+$/.test(name) && holdsSocket(name, inodes));
   return pid === undefined ? null : `${readTextOrNull(`/proc/${pid}/comm`)?.trim() ?? '?'} (pid ${pid})`;
 }
 
@@ -23,14 +23,14 @@ export function listeningInodes(table: string, port: number): string[] {
 }
 
 function holdsSocket(pid: string, inodes: ReadonlySet<string>): boolean {
-  return entries(`/proc/${pid}/fd`).some((fd) => {
+  return listOrEmpty(`/proc/${pid}/fd`).some((fd) => {
     const inode = /^socket:\[(\d+)\]$/.exec(readLink(`/proc/${pid}/fd/${fd}`))?.[1];
     return inode !== undefined && inodes.has(inode);
   });
 }
 
 // Errors are ignored: a process may exit during the scan, and other users' processes are not readable.
-function entries(path: string): string[] {
+function listOrEmpty(path: string): string[] {
   try {
     return readdirSync(path);
   } catch {

@@ -1,7 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
-/** A network of the container engine. */
 export type EngineNetwork = {
   readonly name: string;
   readonly project: string | null;
@@ -58,16 +57,14 @@ export function parseRoutes(text: string): { readonly cidr: string; readonly dev
     .flatMap((line) => {
       const [device, destination, , , , , , mask] = line.trim().split(/\s+/);
       if (device === undefined || destination === undefined || mask === undefined) return [];
-      const bits = dotted(mask).reduce((sum, byte) => sum + (byte.toString(2).match(/1/g)?.length ?? 0), 0);
+      const bits = octetsOf(mask).reduce((sum, byte) => sum + (byte.toString(2).match(/1/g)?.length ?? 0), 0);
       // Skip the default route, which a VPN may install as two /1 routes.
       if (bits < 2) return [];
-      return [{ cidr: `${dotted(destination).join('.')}/${bits}`, device }];
+      return [{ cidr: `${octetsOf(destination).join('.')}/${bits}`, device }];
     });
 }
 
-function dotted(hex: string): number[] {
-  return [6, 4, 2, 0].map((at) => Number.parseInt(hex.slice(at, at + 2), 16));
-}
+const octetsOf = (hex: string): number[] => [6, 4, 2, 0].map((at) => Number.parseInt(hex.slice(at, at + 2), 16));
 
 /** Whether two IPv4 networks share an address; false for anything else (IPv6, malformed). */
 export function cidrsOverlap(a: string, b: string): boolean {

@@ -1,19 +1,20 @@
 import { statfs } from 'node:fs/promises';
 import { createServer } from 'node:net';
+import type { ErrorCode } from '../../base/errors.ts';
 import type { ContainerDetails } from '../types.ts';
 import type { ComposeProject } from './compose.ts';
 import { type ComposeService, servicesOf } from './compose-file.ts';
 import { listenerOn } from './preflight-listener.ts';
 import { cidrsOverlap, type EngineNetwork, hostRoutes } from './preflight-network.ts';
 
-/** A problem that would prevent the stack from starting. The message includes the remedy. */
+/** A problem that would prevent the stack from starting. The message includes the fix. */
 export type PreflightProblem = {
   readonly id: 'port' | 'subnet' | 'memory' | 'disk';
+  readonly code: ErrorCode;
   readonly message: string;
   /**
-   * The engine holds the port for a container that it does not list as running, such as one that has just started. If
-   * this persists, the engine stopped during a container start and holds the port until restarted (tested on Docker
-   * 20.10).
+   * The engine holds the port for a container that it does not list as running, such as one that has just started. If this
+   * persists, the engine stopped during a container start and holds the port until restarted (tested on Docker 20.10).
    */
   readonly proxied?: true;
 };
@@ -45,31 +46,28 @@ export async function preflight(facts: PreflightInput): Promise<readonly Preflig
   ];
 }
 
-export async function findPortConflicts({
-  project,
-  services,
-  containers,
-  local,
-}: Pick<PreflightInput, 'project' | 'services' | 'containers' | 'local'>): Promise<PreflightProblem[]> {
+export async function findPortConflicts(
+  input: Pick<PreflightInput, 'project' | 'services' | 'containers' | 'local'>,
+): Promise<PreflightProblem[]> {
+  const { project, services, containers, local } = input;
   const ours = containers.filter(({ container }) => container.project === project.name);
   const others = containers.filter(({ container }) => container.project !== project.name);
   const wanted = services.flatMap((service) => service.ports.map((port) => ({ ...port, service: service.name })));
-  const isOurs = (hostPort: number) => publisherOf(ours, hostPort) !== null;
   const findings = wanted
-    .filter(({ hostPort }) => !isOurs(hostPort))
+    .filter(({ hostPort }) => publisherOf(ours, hostPort) === null)
     .map(async ({ hostPort, hostIp, service, variable }): Promise<PreflightProblem[]> => {
       const container = publisherOf(others, hostPort);
       if (container === null && (!local || (await canListen(hostIp, hostPort)))) return [];
       const holder = container === null ? listenerOn(hostPort) : `container ${container}`;
-      const taken = `port ${hostPort} (${service}) is taken${holder === null ? '' : ` by ${holder}`}`;
+      const taken = `port ${hostPort} (${service}) is already in use${holder === null ? '' : ` by ${holder}`}`;
       const free = await freePortAbove(hostPort, hostIp);
       const where = project.own ? 'in the environment or in ./.env' : 'in the environment';
-      const remedy = variable === null ? `change its port in ${project.path}` : `set ${variable}=${free} ${where}`;
+      const fix = variable === null ? `change its port in ${project.path}` : `set ${variable}=${free} ${where}`;
       if (container === null && holder?.startsWith('docker-proxy ')) {
-        const message = `${taken} for a container that the engine does not list; restart the engine, or ${remedy}`;
-        return [{ id: 'port', message, proxied: true }];
+        const message = `${taken} for a container that the engine does not list; restart the engine, or ${fix}`;
+        return [{ id: 'port', code: 'precondition.port-in-use', message, proxied: true }];
       }
-      return [{ id: 'port', message: `${taken}; ${remedy}` }];
+      return [{ id: 'port', code: 'precondition.port-in-use', message: `${taken}; ${fix}` }];
     });
   return (await Promise.all(findings)).flat();
 }
@@ -108,7 +106,7 @@ export function findSubnetConflicts(
 ): PreflightProblem[] {
   const bridges = new Set(networks.map(({ bridge }) => bridge));
   // Podman's Docker-compatible API does not report bridge names.
-  const isPodmans = (device: string, cidr: string): boolean =>
+  const isPodmanBridge = (device: string, cidr: string): boolean =>
     /^(podman|cni-podman)\d/.test(device) && networks.some(({ subnets }) => subnets.includes(cidr));
   const others = [
     ...networks
@@ -117,19 +115,18 @@ export function findSubnetConflicts(
         network.subnets.map((cidr) => ({ cidr, holder: `the container network "${network.name}"` })),
       ),
     ...routes
-      .filter(({ device, cidr }) => !bridges.has(device) && !isPodmans(device, cidr))
-      .map(({ cidr, device }) => ({ cidr, holder: `this machine's route over ${device}` })),
+      .filter(({ device, cidr }) => !bridges.has(device) && !isPodmanBridge(device, cidr))
+      .map(({ cidr, device }) => ({ cidr, holder: `this machine's route via ${device}` })),
   ];
   return project.file.subnets.flatMap(({ cidr, variable }) => {
     const clash = others.find((other) => cidrsOverlap(other.cidr, cidr));
     if (clash === undefined) return [];
-    const remedy =
+    const fix =
       variable === null
         ? `change the subnet in ${project.path}`
-        : `set ${variable} to other numbers, for example ${variable}=${freePrefix(others.map((other) => other.cidr))}`;
-    return [
-      { id: 'subnet', message: `the stack's network ${cidr} overlaps ${clash.holder} (${clash.cidr}); ${remedy}` },
-    ];
+        : `set ${variable} to a free prefix, for example ${variable}=${freePrefix(others.map((other) => other.cidr))}`;
+    const message = `the stack's network ${cidr} overlaps ${clash.holder} (${clash.cidr}); ${fix}`;
+    return [{ id: 'subnet', code: 'precondition.subnet-conflict', message }];
   });
 }
 
@@ -160,18 +157,14 @@ export function checkFreeMemory(
       .reduce((sum, { memoryLimitBytes }) => sum + (memoryLimitBytes ?? 0), 0) / 4;
   const need = needed(services);
   if (need <= availableBytes) return [];
-  const minimalServices = servicesOf(project.file, 'minimal');
+  const minimal = needed(servicesOf(project.file, 'minimal'));
   const hint =
-    facts.profile !== 'minimal' && needed(minimalServices) > 0 && needed(minimalServices) <= availableBytes
-      ? `; minimal needs ${megabytes(needed(minimalServices))}: paws-top up minimal`
-      : `; free some memory${facts.profile === 'minimal' ? '' : ` (minimal needs ${megabytes(needed(minimalServices))})`}`;
+    facts.profile !== 'minimal' && minimal > 0 && minimal <= availableBytes
+      ? `the minimal profile needs ${megabytes(minimal)}: run paws-top up minimal`
+      : `free some memory${facts.profile === 'minimal' ? '' : ` (the minimal profile needs ${megabytes(minimal)})`}`;
   const what = facts.profile === null ? 'the stack' : `the profile "${facts.profile}"`;
-  return [
-    {
-      id: 'memory',
-      message: `${what} needs about ${megabytes(need)} of memory and ${megabytes(availableBytes)} can be had${hint}`,
-    },
-  ];
+  const message = `${what} needs about ${megabytes(need)} of memory, but only ${megabytes(availableBytes)} is available`;
+  return [{ id: 'memory', code: 'precondition.low-memory', message: `${message}; ${hint}` }];
 }
 
 /** Checks free disk space. A build temporarily needs 2 GB (base image, packages, stages); running needs little. */
@@ -181,8 +174,8 @@ export function checkFreeDisk(
 ): PreflightProblem[] {
   const need = (willBuild ? 2_048 : 512) * 1024 ** 2;
   if (free === null || free >= need) return [];
-  const message = `${dataFolder} has ${megabytes(free)} free and about ${megabytes(need)} are needed${willBuild ? ' to build the images' : ''}; free some space (docker system prune removes what no container uses)`;
-  return [{ id: 'disk', message }];
+  const message = `${dataFolder} has ${megabytes(free)} free, but about ${megabytes(need)} is needed${willBuild ? ' to build the images' : ''}; free some space (docker system prune removes unused data)`;
+  return [{ id: 'disk', code: 'precondition.low-disk', message }];
 }
 
 async function freeBytes(folder: string): Promise<number | null> {
@@ -190,6 +183,4 @@ async function freeBytes(folder: string): Promise<number | null> {
   return info === null ? null : info.bavail * info.bsize;
 }
 
-function megabytes(bytes: number): string {
-  return `${Math.round(bytes / 1024 ** 2)} MB`;
-}
+const megabytes = (bytes: number): string => `${Math.round(bytes / 1024 ** 2)} MB`;

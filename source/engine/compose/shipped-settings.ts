@@ -26,20 +26,17 @@ export async function readShippedSettings(folder: string, env: Variables): Promi
   const settings = entries.flatMap((entry) => {
     const { name, line } = entry;
     if ('value' in entry && known.includes(name)) return entry.value === '' ? [] : [[name, entry.value]];
-    warnOnce(
-      `${path}, line ${line}: ${name} is ignored: ${'problem' in entry ? entry.problem : whyUnknown(name, known, variables.all)}`,
-    );
+    const reason = 'problem' in entry ? entry.problem : whyUnknown(name, known, variables.all);
+    warnOnce(`${path}, line ${line}: ${name} is ignored: ${reason}`);
     return [];
   });
   return Object.fromEntries(settings);
 }
 
 function whyUnknown(name: string, known: readonly string[], all: readonly string[]): string {
-  if (environmentOnly.test(name) || all.includes(name)) return 'it is read only from the environment';
-  const best = nearest(
-    name.slice(prefix.length),
-    known.map((each) => each.slice(prefix.length)),
-  );
+  if (environmentOnly.test(name) || all.includes(name)) return 'it can only be set in the environment';
+  const withoutPrefix = (each: string) => each.slice(prefix.length);
+  const best = nearest(withoutPrefix(name), known.map(withoutPrefix));
   return `there is no such setting${best === null ? '' : `; did you mean ${prefix}${best}?`}`;
 }
 

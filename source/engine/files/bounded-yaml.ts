@@ -1,10 +1,11 @@
 import type { SchemaOptions } from 'yaml';
 import { Composer, type CST, type Document, type DocumentOptions, Lexer, type ParseOptions, Parser } from 'yaml';
+import type { ErrorCode } from '../../base/errors.ts';
 
 export const maxDepth = 64;
 
 /** Reports a problem at an offset of the text. */
-export type FailAt = (offset: number, problem: string) => never;
+export type FailAt = (offset: number, problem: string, code?: ErrorCode) => never;
 
 /**
  * Parses one YAML document, and gives up before its syntax tree can exhaust the memory or the call stack: the tree takes
@@ -18,10 +19,11 @@ export function parseBounded(
 ): Document.Parsed {
   const parser = new Parser();
   const tokens: CST.Token[] = [];
+  const failLimit = (problem: string) => fail(parser.offset, problem, 'usage.file-too-large');
   let count = 0;
   for (const lexeme of new Lexer().lex(text)) {
-    if (++count > maxTokens) fail(parser.offset, `the file is too large: the limit is ${maxTokens} YAML tokens`);
-    if (parser.stack.length > maxDepth) fail(parser.offset, `nested too deeply: the limit is ${maxDepth} levels`);
+    if (++count > maxTokens) failLimit(`the file is too large: the limit is ${maxTokens} YAML tokens`);
+    if (parser.stack.length > maxDepth) failLimit(`nested too deeply: the limit is ${maxDepth} levels`);
     tokens.push(...parser.next(lexeme));
   }
   tokens.push(...parser.end());
@@ -31,9 +33,8 @@ export function parseBounded(
   try {
     const [document, second] = new Composer(options).compose(tokens, true, text.length);
     if (document === undefined) throw new Error('the composer returned no document although one was forced');
-    return second === undefined
-      ? document
-      : fail(second.range[0], 'a second YAML document starts here; only one is read');
+    if (second !== undefined) fail(second.range[0], 'a second YAML document starts here; only one is allowed');
+    return document;
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }

@@ -1,5 +1,5 @@
 import { type Alias, isAlias, isMap, isNode, isScalar, isSeq, type Node, visit, type YAMLError } from 'yaml';
-import { StackError } from '../../base/errors.ts';
+import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { clip, sanitizeLine } from '../../base/format.ts';
 import { type FailAt, maxDepth, parseBounded } from './bounded-yaml.ts';
 
@@ -17,8 +17,8 @@ export type UserDocument = {
   lineOf(path: Path): number;
   /** Prefixes a problem with the file name and line number. */
   describe(path: Path, problem: string): string;
-  /** @throws StackError `usage` */
-  fail(path: Path, problem: string): never;
+  /** @throws StackError with `code`, by default `usage.invalid-value` */
+  fail(path: Path, problem: string, code?: ErrorCode): never;
 };
 
 const maxTokens = 50_000;
@@ -45,8 +45,8 @@ export function parseUserDocument(
   const text = normalise(source);
   const lineAt = (offset: number): number => text.slice(0, offset).split('\n').length;
   const describeAt = (offset: number, problem: string): string => `${file}, line ${lineAt(offset)}: ${problem}`;
-  const failAt: FailAt = (offset, problem) => {
-    throw new StackError('usage', describeAt(offset, problem));
+  const failAt: FailAt = (offset, problem, code = 'usage.invalid-yaml') => {
+    throw new StackError(code, describeAt(offset, problem));
   };
   // The library's check for duplicate keys takes quadratic time.
   const document = parseBounded(text, { uniqueKeys: false }, maxTokens, failAt);
@@ -71,7 +71,7 @@ export function parseUserDocument(
     const at = entry ?? offsetOf(node) ?? 0;
     if (isScalar(node)) characters += node.source?.length ?? 0;
     if (++values > maxValues || characters > maxCharacters || depth > maxDepth) {
-      failAt(at, 'the file is too large once its aliases are expanded');
+      failAt(at, 'the file is too large once its aliases are expanded', 'usage.file-too-large');
     }
     if (isAlias(node)) {
       const target = targets.get(node) ?? failAt(at, 'this alias has no anchor; quote a value that starts with "*"');
@@ -129,7 +129,7 @@ export function parseUserDocument(
     duplicates: [...duplicates].map(([offset, problem]) => describeAt(offset, problem)),
     lineOf: (path) => lineAt(locate(path)),
     describe: (path, problem) => describeAt(locate(path), problem),
-    fail: (path, problem) => failAt(locate(path), problem),
+    fail: (path, problem, code = 'usage.invalid-value') => failAt(locate(path), problem, code),
   };
 }
 

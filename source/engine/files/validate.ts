@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { ErrorCode } from '../../base/errors.ts';
 import { suggest } from '../../base/nearest.ts';
 import { isMapping, type Path, quote, type UserDocument } from './document.ts';
 
@@ -10,7 +11,7 @@ export function validate<T>(schema: z.ZodType<T>, document: UserDocument, value:
   const result = schema.safeParse(value, parseOptions);
   if (result.success) return result.data;
   const [first] = problemsOf(result.error, document);
-  return document.fail(first?.path ?? [], first?.text ?? 'invalid content');
+  return document.fail(first?.path ?? [], first?.text ?? 'invalid content', first?.code);
 }
 
 /** Like `validate`, for problems that are only warnings: returns their messages. */
@@ -79,16 +80,18 @@ const parseOptions: z.core.ParseContext<z.core.$ZodIssue> = {
 };
 
 /** Unknown keys come first, because a misspelt key also causes a missing one. */
-function problemsOf({ issues }: z.ZodError, document: UserDocument): readonly { path: Path; text: string }[] {
+function problemsOf({ issues }: z.ZodError, document: UserDocument) {
   const isUnknownKey = ({ code }: z.core.$ZodIssue): number => Number(code === 'unrecognized_keys');
   return issues
     .toSorted((a, b) => isUnknownKey(b) - isUnknownKey(a))
     .slice(0, 10)
-    .map((issue) => {
+    .map((issue): { path: Path; text: string; rank: number; code?: ErrorCode } => {
       const { path, message } = issue;
-      if (issue.code === 'unrecognized_keys') return { path: [...path, issue.keys[0] ?? ''], text: message, rank: 0 };
+      if (issue.code === 'unrecognized_keys')
+        return { path: [...path, issue.keys[0] ?? ''], text: message, rank: 0, code: 'usage.unknown-key' };
       if (issue.code === 'custom') return { path, text: message, rank: 1 };
-      return { path, text: `${nameOf(path)} ${issue.input === undefined ? 'is missing' : message}`, rank: 1 };
+      if (issue.input !== undefined) return { path, text: `${nameOf(path)} ${message}`, rank: 1 };
+      return { path, text: `${nameOf(path)} is missing`, rank: 1, code: 'usage.missing-key' };
     })
     .toSorted((a, b) => a.rank - b.rank || document.lineOf(a.path) - document.lineOf(b.path));
 }

@@ -2,10 +2,9 @@ import { type Problem, StackError, toProblem } from '../../base/errors.ts';
 import { engineHostOf } from '../address.ts';
 import type { ContainerDetails, Engine, HostView } from '../types.ts';
 
-/** One engine of a multi-host stack, whether currently reachable or not. */
+/** One engine of a multi-host stack, reachable or not. `known` holds its last known name and containers. */
 export type Host = {
   readonly address: string;
-  /** The host's last known name and containers. */
   readonly known: HostCache;
   view(): HostView;
   /** The most recent engine connection; null if the host was never connected. */
@@ -22,16 +21,16 @@ export type Host = {
 type HostCache = { name: string | null; readonly containers: Map<string, ContainerDetails> };
 
 /** Cached by address for the life of the process, so an unreachable host's containers stay known to later connections. */
-const remembered = new Map<string, HostCache>();
+const hostCaches = new Map<string, HostCache>();
 
 /** Creates a host. `nameFor` derives a name that is unique among the hosts from the host's own name. */
 export function createHost(address: string, connect: () => Promise<Engine>, nameFor: (own: string) => string): Host {
-  const known = remembered.get(address) ?? { name: null, containers: new Map() };
-  remembered.set(address, known);
+  const known = hostCaches.get(address) ?? { name: null, containers: new Map() };
+  hostCaches.set(address, known);
   let last: Engine | null = null;
   let connecting: Promise<Engine> | null = null;
   let connectionLost = new AbortController();
-  let problem: Problem | null = { kind: 'timeout', message: 'it has not answered yet', cause: null, tookMs: null };
+  let problem: Problem | null = { kind: 'timeout', message: 'no answer yet', cause: null, tookMs: null };
   let since = Date.now();
   let closed = false;
   const name = (): string => known.name ?? engineHostOf(address) ?? address;
@@ -53,7 +52,7 @@ export function createHost(address: string, connect: () => Promise<Engine>, name
       return found;
     } catch (cause) {
       markDown(cause);
-      throw new StackError('no-engine', `host ${name()} does not answer`, { cause });
+      throw new StackError('no-engine.host-down', `host ${name()} did not answer`, { cause });
     } finally {
       connecting = null;
     }

@@ -73,27 +73,23 @@ function createMultiHostEngine(hosts: readonly Host[]): Engine {
   async function owner(id: string): Promise<Engine> {
     const host = hostOf(id) ?? hostOf((await inspect(id))?.container.id ?? '');
     if (host !== undefined) return host.engine();
-    throw new StackError('rejected', 'no host has that container', { cause: { statusCode: 404 } });
+    throw new StackError('rejected.not-found', 'container not found on any host', { cause: { statusCode: 404 } });
   }
 
   /** Like `owner`, but fails immediately if the host is known to be down, so that discovery is not delayed. */
   async function reachableOwner(id: string): Promise<Engine> {
     const host = hostOf(id);
     if ((await host?.tried(async () => true)) === null) {
-      throw new StackError('no-engine', `host ${host?.view().name} does not answer`);
+      throw new StackError('no-engine.host-down', `host ${host?.view().name} did not answer`);
     }
     return owner(id);
   }
 
+  const name = hosts.map((host) => host.view().name).join(',');
   return {
     address: joinHosts(hosts.map(({ address }) => address)),
     local: false,
-    machine: {
-      name: hosts.map((host) => host.view().name).join(','),
-      addresses: [],
-      door: null,
-      reach: async () => null,
-    },
+    machine: { name, addresses: [], door: null, reach: async () => null },
     hosts: {
       views: () => hosts.map((host) => host.view()),
       of: (id) => hostOf(id)?.last() ?? null,
@@ -101,7 +97,10 @@ function createMultiHostEngine(hosts: readonly Host[]): Engine {
       at: async (address) => (await hosts.find((host) => host.address === address)?.engine()) ?? null,
     },
     clientEnvironment: async () => {
-      throw new StackError('precondition', 'this takes one host at a time: give one --host');
+      throw new StackError(
+        'precondition.multiple-hosts',
+        'this operation requires a single host; pass only one --host',
+      );
     },
     version: async () => [...new Set(await onAll((engine) => engine.version()))].join(', '),
     skew: async () => ({ ms: 0, halfTripMs: 0 }),
@@ -160,23 +159,18 @@ function usageOn(hosts: readonly Host[]): UsageSampler {
 }
 
 function createRoutedControl(owner: (id: string) => Promise<Engine>): ContainerControl {
-  const routed =
-    <Rest extends readonly unknown[], T>(
-      pick: (control: ContainerControl) => (id: string, ...rest: Rest) => Promise<T>,
-    ) =>
-    async (id: string, ...rest: Rest): Promise<T> =>
-      pick((await owner(id)).control)(id, ...rest);
+  const controlOf = async (id: string) => (await owner(id)).control;
   return {
-    kill: routed(({ kill }) => kill),
-    stop: routed(({ stop }) => stop),
-    start: routed(({ start }) => start),
-    restart: routed(({ restart }) => restart),
-    pause: routed(({ pause }) => pause),
-    unpause: routed(({ unpause }) => unpause),
-    networksOf: routed(({ networksOf }) => networksOf),
-    disconnect: routed(({ disconnect }) => disconnect),
-    connect: routed(({ connect }) => connect),
-    runBeside: routed(({ runBeside }) => runBeside),
-    command: routed(({ command }) => command),
+    kill: async (id, ...rest) => (await controlOf(id)).kill(id, ...rest),
+    stop: async (id, ...rest) => (await controlOf(id)).stop(id, ...rest),
+    start: async (id) => (await controlOf(id)).start(id),
+    restart: async (id, ...rest) => (await controlOf(id)).restart(id, ...rest),
+    pause: async (id) => (await controlOf(id)).pause(id),
+    unpause: async (id) => (await controlOf(id)).unpause(id),
+    networksOf: async (id) => (await controlOf(id)).networksOf(id),
+    disconnect: async (id, ...rest) => (await controlOf(id)).disconnect(id, ...rest),
+    connect: async (id, ...rest) => (await controlOf(id)).connect(id, ...rest),
+    runBeside: async (id, ...rest) => (await controlOf(id)).runBeside(id, ...rest),
+    command: async (id, ...rest) => (await controlOf(id)).command(id, ...rest),
   };
 }

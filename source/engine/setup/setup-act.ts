@@ -8,12 +8,11 @@ import type { SetupAction } from './setup-plan.ts';
 export type SetupActionOptions = {
   readonly run: RunSubprocess;
   readonly say: (line: string) => void;
-  /** Receives progress updates. */
   readonly onDetail?: ((text: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 };
 
-/** Runs one setup action. On failure, throws `kind` with the last output lines, unless the action is only preparatory. */
+/** On failure, throws an error of this `kind` with the last output lines, unless the action is only preparatory. */
 export async function runSetupAction(
   { run, say, onDetail, signal }: SetupActionOptions,
   action: SetupAction,
@@ -33,6 +32,6 @@ export async function runSetupAction(
   const result = await run(action.run, { signal, env: { ...action.env }, onLine });
   if (result.exitCode === 0) return;
   const failed = `\`${action.run.join(' ')}\` failed`;
-  if (!action.preparing) throw new StackError(kind, `${failed}:\n${lastLines(result, 10)}`);
-  say(`${failed} (${lastLines(result, 1)}); going on`);
+  if (!action.preparing) throw new StackError(`${kind}.setup-failed`, `${failed}:\n${lastLines(result, 10)}`);
+  say(`${failed} (${lastLines(result, 1)}); continuing`);
 }

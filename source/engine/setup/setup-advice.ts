@@ -3,15 +3,13 @@ import { commandsOf, type MissingComponents, planInstall } from './setup-plan.ts
 
 /** Returns manual installation instructions for machines where paws-top cannot or may not install the missing parts. */
 export function installInstructions(machine: Machine, missing: MissingComponents): string {
-  const what = missing.engine ? 'no container engine answers' : 'Docker Compose v2 is missing';
-  return `${what}. ${sentence(machine, missing)}:\n${commands(machine, missing)
-    .map((line) => `  ${line}`)
-    .join('\n')}`;
+  const what = missing.engine ? 'cannot connect to a container engine' : 'Docker Compose v2 is missing';
+  return [`${what}. ${sentence(machine, missing)}:`, ...commands(machine, missing)].join('\n  ');
 }
 
 function sentence(machine: Machine, missing: MissingComponents): string {
   if (missing.engine && machine.has.dockerd && machine.platform === 'linux')
-    return 'Docker is installed but does not run; start it';
+    return 'Docker is installed but is not running; start it';
   if (machine.platform === 'darwin' || machine.platform === 'win32' || machine.wsl) return 'Start it, or install it';
   return 'Install it';
 }
@@ -27,23 +25,19 @@ function commands(machine: Machine, missing: MissingComponents): readonly string
   }
   if (machine.platform === 'win32')
     return ['wsl --install', 'then run paws-top inside WSL', 'or: winget install Docker.DockerDesktop'];
-  if (missing.engine && machine.has.dockerd) return [startCommand(machine), ...dockerGroupCommands(machine)];
+  if (missing.engine && machine.has.dockerd) return startCommands(machine);
   if (missing.engine && machine.has.podman) {
     return ['systemctl --user enable --now podman.socket', 'or: podman system service --time=0 &'];
   }
   const steps = planInstall(machine, missing);
-  if (steps !== null)
-    return [...commandsOf(steps), ...(missing.engine ? [startCommand(machine), ...dockerGroupCommands(machine)] : [])];
+  if (steps !== null) return [...commandsOf(steps), ...(missing.engine ? startCommands(machine) : [])];
   return otherSystems(machine, missing);
 }
 
-function startCommand(machine: Machine): string {
-  return machine.systemd ? 'sudo systemctl enable --now docker' : 'sudo dockerd > /tmp/dockerd.log 2>&1 &';
-}
-
-function dockerGroupCommands(machine: Machine): string[] {
-  return machine.root ? [] : ['sudo usermod -aG docker "$USER"   # then log in again'];
-}
+const startCommands = (machine: Machine): string[] => [
+  machine.systemd ? 'sudo systemctl enable --now docker' : 'sudo dockerd > /tmp/dockerd.log 2>&1 &',
+  ...(machine.root ? [] : ['sudo usermod -aG docker "$USER"   # then log in again']),
+];
 
 function otherSystems({ os, wsl }: Machine, missing: MissingComponents): readonly string[] {
   const family = [os.id, ...os.like];
@@ -62,9 +56,9 @@ function otherSystems({ os, wsl }: Machine, missing: MissingComponents): readonl
   if (family.some((name) => name === 'suse' || name === 'opensuse')) {
     return [`sudo zypper install docker docker-compose${missing.engine ? ` && ${start}` : ''}`];
   }
-  if (wsl) return ['start Docker Desktop with its WSL integration switched on'];
+  if (wsl) return ['start Docker Desktop with its WSL integration enabled'];
   return [
     'install Docker Engine with Compose v2, or Podman with docker-compose, from your system’s packages',
-    'then run this command again, or name a running engine: --host unix:///path/to/its.sock',
+    'then run this command again, or select a running engine: --host unix:///path/to/its.sock',
   ];
 }

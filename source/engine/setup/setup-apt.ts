@@ -27,9 +27,7 @@ export function debianMirror(files: readonly SourceFile[]): string | null {
 }
 
 /** Whether a suite is a plain release, not its `-security` or `-updates` suite, which lack most packages. */
-function isRelease(suite: string): boolean {
-  return /^[a-z]+$/.test(suite);
-}
+const isRelease = (suite: string): boolean => /^[a-z]+$/.test(suite);
 
 type Entry = {
   readonly style: 'list' | 'deb822';
@@ -62,19 +60,9 @@ function parseStanza(text: string): Entry[] {
   if (/^\s*no\b/i.test(field('enabled'))) return [];
   const own = /^(types|uris|suites|components|enabled):/i;
   const kept = lines.filter((each) => each.trim() !== '' && !own.test(each));
-  const [types, uris, suites, components] = ['types', 'uris', 'suites', 'components'].map((name) =>
-    splitFields(field(name)),
-  );
-  return [
-    {
-      style: 'deb822',
-      types: types ?? [],
-      uris: uris ?? [],
-      suites: suites ?? [],
-      components: components ?? [],
-      options: kept.join('\n'),
-    },
-  ];
+  const values = (name: string) => splitFields(field(name));
+  const [types, uris, suites, components] = [values('types'), values('uris'), values('suites'), values('components')];
+  return [{ style: 'deb822', types, uris, suites, components, options: kept.join('\n') }];
 }
 
 function formatTrixieStanza(model: Entry): string {
@@ -82,6 +70,4 @@ function formatTrixieStanza(model: Entry): string {
   return `${lines.filter(Boolean).join('\n')}\n`;
 }
 
-function splitFields(text: string): string[] {
-  return text.split(/\s+/).filter(Boolean);
-}
+const splitFields = (text: string): string[] => text.split(/\s+/).filter(Boolean);

@@ -30,24 +30,22 @@ export async function startDaemon(options: DaemonOptions): Promise<void> {
   if (options.systemd) return waitUntilReady(options, await startService(options));
   const logFile = join(root, 'var/log/paws-top-dockerd.log');
   if (isProgramRunning('dockerd', root)) {
-    say('a dockerd is starting already; waiting for it');
+    say('dockerd is already starting; waiting for it');
     return waitUntilReady(options, { exited: () => false, log: () => readTail(logFile) });
   }
-  for (const path of await clearLeftovers(root)) say(`removed ${path}, left by an engine that did not end cleanly`);
+  for (const path of await clearLeftovers(root)) say(`removed ${path}, left over from an unclean shutdown`);
   await mountCgroups(run, say, root);
   say(`starting dockerd (log: ${logFile})`);
   const daemon = spawnDaemon(env, logFile);
   await waitUntilReady(options, daemon);
   if (!staleEndpointPattern.test(readTextOrNull(logFile) ?? '')) return;
-  say('starting dockerd once more: it holds ports of a container that was just starting when the last one ended');
+  say('restarting dockerd to release ports still held for a container whose start was interrupted');
   daemon.stop();
   const deadline = performance.now() + deadlineMs;
   while (!daemon.exited()) {
     if (performance.now() >= deadline) {
-      throw new StackError(
-        'no-engine',
-        `dockerd has not ended within ${deadlineMs / 1000} s; its last lines:\n${daemon.log()}`,
-      );
+      const message = `dockerd did not exit within ${deadlineMs / 1000} s; last lines of its log:\n${daemon.log()}`;
+      throw new StackError('no-engine.start-failed', message);
     }
     await sleep(100, undefined, { signal });
   }
@@ -72,8 +70,8 @@ async function waitUntilReady(
     const exited = starting.exited();
     if (!exited && performance.now() < deadline) await sleep(250);
     else {
-      const what = exited ? 'dockerd did not start' : `dockerd has not answered within ${deadlineMs / 1000} s`;
-      throw new StackError('no-engine', `${what}; its last lines:\n${starting.log()}`);
+      const what = exited ? 'dockerd did not start' : `dockerd did not answer within ${deadlineMs / 1000} s`;
+      throw new StackError('no-engine.start-failed', `${what}; last lines of its log:\n${starting.log()}`);
     }
   }
 }
@@ -82,10 +80,7 @@ async function startService({ run, say, signal, deadlineMs = 60_000 }: DaemonOpt
   say('starting the Docker service (systemctl start docker)');
   const started = await run(['systemctl', 'start', 'docker'], { timeoutMs: deadlineMs, signal });
   const journal = await run(['journalctl', '--unit', 'docker', '--lines', '20', '--no-pager', '--output', 'cat'], {});
-  return {
-    exited: () => started.exitCode !== 0,
-    log: () => `${lastLines(started, 5)}\n${journal.stdout}`.trim(),
-  };
+  return { exited: () => started.exitCode !== 0, log: () => `${lastLines(started, 5)}\n${journal.stdout}`.trim() };
 }
 
 /** Spawns dockerd in its own session, so that Ctrl+C in this terminal does not reach it. */
@@ -108,7 +103,7 @@ function spawnDaemon(env: NodeJS.ProcessEnv, logFile: string): StartingDaemon & 
 async function mountCgroups(run: RunSubprocess, say: (line: string) => void, root: string): Promise<void> {
   const folder = join(root, 'sys/fs/cgroup');
   if (!existsSync(join(root, 'proc/cgroups')) || (existsSync(folder) && readdirSync(folder).length > 0)) return;
-  say(`mounting the control groups on ${folder}`);
+  say(`mounting cgroups on ${folder}`);
   if (!existsSync(folder)) mkdirSync(folder, { recursive: true });
   await run(['mount', '-t', 'cgroup2', 'cgroup2', folder]); // a failure shows up in dockerd's log
 }

@@ -11,11 +11,11 @@ import { readTextOrNull } from '../search-context.ts';
 export async function clearLeftovers(root: string): Promise<string[]> {
   const stale: string[] = [];
   const dockerPid = join(root, 'var/run/docker.pid');
-  const own = join(root, 'var/run/docker/containerd');
+  const bundled = join(root, 'var/run/docker/containerd');
   if (!isPidFileLive(dockerPid, 'dockerd', root)) stale.push(dockerPid);
-  if (!isPidFileLive(join(own, 'containerd.pid'), 'containerd', root)) {
-    stale.push(join(own, 'containerd.pid'), join(own, 'containerd.sock'), join(own, 'containerd.sock.ttrpc'));
-    stale.push(...findUnstartedTasks(join(own, 'daemon/io.containerd.runtime.v2.task')));
+  if (!isPidFileLive(join(bundled, 'containerd.pid'), 'containerd', root)) {
+    stale.push(...['pid', 'sock', 'sock.ttrpc'].map((suffix) => join(bundled, `containerd.${suffix}`)));
+    stale.push(...findUnstartedTasks(join(bundled, 'daemon/io.containerd.runtime.v2.task')));
   }
   const shared = join(root, 'run/containerd/containerd.sock');
   if (existsSync(shared) && !(await hasListener(shared))) stale.push(shared, `${shared}.ttrpc`);
@@ -44,7 +44,6 @@ function isPidFileLive(pidFile: string, program: string, root: string): boolean 
   return pid > 0 && isProcessOf(program, String(pid), root);
 }
 
-/** Whether a process with this program name is running. */
 export function isProgramRunning(program: string, root: string): boolean {
   const proc = join(root, 'proc');
   const pids = existsSync(proc) ? readdirSync(proc).filter((name) => /^\d+$/.test(name)) : [];
@@ -58,13 +57,8 @@ function isProcessOf(program: string, pid: string, root: string): boolean {
 }
 
 function hasListener(path: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const socket = createConnection(path);
-    const answer = (served: boolean) => {
-      socket.destroy();
-      resolve(served);
-    };
-    socket.once('connect', () => answer(true));
-    socket.once('error', () => answer(false));
-  });
+  const socket = createConnection(path);
+  return new Promise<boolean>((resolve) => {
+    socket.once('connect', () => resolve(true)).once('error', () => resolve(false));
+  }).finally(() => socket.destroy());
 }

@@ -10,22 +10,11 @@ export type Machine = {
   readonly wsl: boolean;
   readonly systemd: boolean;
   /** From os-release; empty strings if the file is missing. `codename` is, for example, `bookworm` or `noble`. */
-  readonly os: {
-    readonly id: string;
-    readonly like: readonly string[];
-    readonly version: string;
-    readonly codename: string;
-  };
+  readonly os: Readonly<{ id: string; like: readonly string[]; version: string; codename: string }>;
   /** Programs that are installed. */
-  readonly has: {
-    readonly dockerd: boolean;
-    readonly docker: boolean;
-    readonly podman: boolean;
-    readonly apt: boolean;
-  };
+  readonly has: Readonly<Record<'dockerd' | 'docker' | 'podman' | 'apt', boolean>>;
   /** True if Docker was installed from Docker's own packages, where the Compose package has a different name. */
   readonly dockerCe: boolean;
-  /** The apt source files. */
   readonly aptSources: readonly { readonly path: string; readonly text: string }[];
 };
 

@@ -17,9 +17,8 @@ export type SetupStep = { readonly title: string; readonly actions: readonly Set
 export type MissingComponents = { readonly engine: boolean; readonly compose: boolean };
 
 /**
- * Plans the installation of the missing components from Debian or Ubuntu packages; null on other systems, which only
- * get instructions. Does not check permissions. `first` lists small packages to install in a separate first step, so
- * that work that needs them can start early.
+ * Plans the installation of the missing components from Debian or Ubuntu packages; null on other systems. Does not check
+ * permissions. The `first` packages are installed in an earlier step, so that work that needs them can start early.
  */
 export function planInstall(
   machine: Machine,

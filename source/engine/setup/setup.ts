@@ -14,7 +14,6 @@ export type SetupOptions = {
   /** `--host`, or null. */
   readonly host: string | null;
   readonly env: NodeJS.ProcessEnv;
-  /** Prints one progress line. */
   readonly say: (line: string) => void;
   /** Whether packages may be installed. An engine that is already installed is started regardless. */
   readonly install: boolean;
@@ -66,7 +65,7 @@ async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
   const mayInstall = mayAct && context.install && planInstall(machine, missing) !== null;
   if (!machine.has.dockerd && mayInstall) await install(context, missing);
   else if (!machine.has.dockerd || !mayAct)
-    throw new StackError('no-engine', installInstructions(machine, missing), { cause: first });
+    throw new StackError('no-engine.setup-required', installInstructions(machine, missing), { cause: first });
   const answers = async () => {
     const engine = await tryConnect(context);
     if (engine instanceof StackError) return false;
@@ -81,9 +80,8 @@ async function connectOrStartEngine(context: SetupContext): Promise<Engine> {
   return context.connect({ host, env });
 }
 
-/** Whether the user explicitly selected an engine. */
 function isEngineConfigured(host: string | null, env: NodeJS.ProcessEnv): boolean {
-  return engineCandidates(host, engineSearchContext(env))[0]?.source !== 'usual place';
+  return engineCandidates(host, engineSearchContext(env))[0]?.source !== 'default';
 }
 
 async function tryConnect({ connect, host, env }: SetupContext): Promise<Engine | StackError> {
@@ -100,11 +98,11 @@ async function ensureCompose(context: SetupContext, run: RunSubprocess): Promise
   if (found !== null) return found;
   const missing = { engine: false, compose: true };
   if (!context.install || !context.machine.root || planInstall(context.machine, missing) === null) {
-    throw new StackError('no-engine', installInstructions(context.machine, missing));
+    throw new StackError('no-engine.no-compose', installInstructions(context.machine, missing));
   }
   await install(context, missing);
   const installed = await findCompose(run);
-  if (installed === null) throw new StackError('no-engine', installInstructions(context.machine, missing));
+  if (installed === null) throw new StackError('no-engine.no-compose', installInstructions(context.machine, missing));
   return installed;
 }
 
@@ -135,11 +133,11 @@ export function engineTools(
     base(argv, { ...runOptions, env: await withEngineEnv(runOptions.env) });
   const { docker, podman } = readMachine(env).has;
   const program = docker || !podman ? ['docker'] : ['podman', '--remote'];
-  const takeTerminal = createRunInteractive(env);
+  const runInteractive = createRunInteractive(env);
   return {
     run,
     cli: (argv, runOptions) => run([...program, ...argv], runOptions),
     interactive: async (argv, runOptions) =>
-      takeTerminal([...program, ...argv], { ...runOptions, env: await withEngineEnv(runOptions.env) }),
+      runInteractive([...program, ...argv], { ...runOptions, env: await withEngineEnv(runOptions.env) }),
   };
 }

@@ -63,13 +63,12 @@ function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnec
     const before = masters.get(address);
     const master = before !== undefined && isUp(before) ? before : await startMaster(address, env, canPrompt);
     masters.set(address, master);
-    const far = parseRemoteHostInfo(
-      (await runViaMaster(master, env, ['-T', 'there', 'sh'], remoteDiscoveryScript)).output,
-    );
+    const { output } = await runViaMaster(master, env, ['-T', 'there', 'sh'], remoteDiscoveryScript);
+    const far = parseRemoteHostInfo(output);
     const remoteSocket = sshTarget(address).socket ?? far.socket;
     if (remoteSocket === null && far.closed !== null) {
       master.tether?.destroy(); // log out, since a new group membership applies only to the next login
-      throw new StackError('not-permitted', `${far.closed} is closed to that user`);
+      throw new StackError('not-permitted.socket', `permission denied on ${far.closed} for the remote user`);
     }
     const socket = join(master.folder, `${process.pid}.sock`);
     if (!(await addForwards(master, env, [`${socket}:${remoteSocket ?? '/var/run/docker.sock'}`])))
@@ -108,8 +107,8 @@ function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnec
         opening = null;
       };
       opening = connect(canPrompt);
-      opening.then(clearOpening, ({ message }: Error) =>
-        /not let in|host key/.test(message) ? setTimeout(clearOpening, afterRefusalMs).unref() : clearOpening(),
+      opening.then(clearOpening, (error: unknown) =>
+        isLoginRejected(error) ? setTimeout(clearOpening, afterRefusalMs).unref() : clearOpening(),
       );
       return opening;
     },
@@ -131,17 +130,19 @@ function createSshConnection(address: string, env: NodeJS.ProcessEnv): SshConnec
   };
 }
 
-const connectionLostError = (): StackError => new StackError('no-engine', 'ssh forwards nothing: the line was cut');
+const isLoginRejected = (error: unknown): boolean =>
+  error instanceof StackError && /^no-engine\.ssh-(login-denied|host-key)/.test(error.code);
+const connectionLostError = () => new StackError('no-engine.ssh-lost', 'cannot forward ports: ssh lost the connection');
 
 const addForwards = async (master: SshMaster, env: NodeJS.ProcessEnv, specs: readonly string[]): Promise<boolean> =>
-  (await runViaMaster(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).isDone;
+  (await runViaMaster(master, env, ['-O', 'forward', ...specs.flatMap((one) => ['-L', one]), 'there'])).succeeded;
 
 /** Runs ssh over the existing login only. `ProxyCommand=false` stops ssh from opening a new one if the master is gone. */
 function runViaMaster(master: SshMaster, env: NodeJS.ProcessEnv, argv: readonly string[], input = '') {
   const all = ['-F', '/dev/null', '-S', controlSocketOf(master), '-o', 'ProxyCommand=false', ...argv];
-  return new Promise<{ readonly isDone: boolean; readonly output: string }>((resolve) => {
+  return new Promise<{ readonly succeeded: boolean; readonly output: string }>((resolve) => {
     const child = execFile('ssh', all, { env, timeout: 20_000 }, (error, output) =>
-      resolve({ isDone: error === null, output }),
+      resolve({ succeeded: error === null, output }),
     );
     child.stdin?.on('error', () => {}).end(input); // ssh exited without reading; its exit code reports that
   });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { StackError } from '../../base/errors.ts';
+import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { sshTarget } from '../address.ts';
 
@@ -51,7 +51,7 @@ const loginTimeoutMs = 30_000;
 /** macOS limits socket paths to 104 bytes, and ssh appends 17 to the path of its control socket. */
 const maxTmpdirLength = 60;
 
-/** Logs in. `mayAsk` allows passphrase and host key prompts on this terminal. @throws StackError `no-engine` */
+/** Logs in. `canPrompt` allows passphrase and host key prompts on this terminal. @throws StackError `no-engine` */
 export async function startMaster(address: string, env: NodeJS.ProcessEnv, canPrompt: boolean): Promise<SshMaster> {
   const isTmpdirUsable = tmpdir().length <= maxTmpdirLength && !/[:%]/.test(tmpdir());
   const folder = mkdtempSync(join(isTmpdirUsable ? tmpdir() : '/tmp', 'paws-ssh-'));
@@ -80,11 +80,8 @@ export async function startMaster(address: string, env: NodeJS.ProcessEnv, canPr
   while (!isUp(master)) {
     if (ended || performance.now() > deadline) {
       child.stdin.destroy();
-      const why =
-        child.exitCode === 127
-          ? 'ssh is not installed here'
-          : describeLoginFailure(stderrText, ['ssh', ...login, host].join(' '));
-      throw new StackError('no-engine', why);
+      if (child.exitCode === 127) throw new StackError('no-engine.ssh-missing', 'ssh is not installed on this machine');
+      throw new StackError(...describeLoginFailure(stderrText, ['ssh', ...login, host].join(' ')));
     }
     await sleep(10);
   }
@@ -93,12 +90,16 @@ export async function startMaster(address: string, env: NodeJS.ProcessEnv, canPr
   return master;
 }
 
-/** Turns ssh's stderr into an error message with a remedy. */
-function describeLoginFailure(stderrText: string, command: string): string {
-  if (stderrText.includes('IDENTIFICATION HAS CHANGED')) return `its host key has changed; "${command}" tells more`;
+function describeLoginFailure(stderrText: string, command: string): [code: ErrorCode, message: string] {
+  if (stderrText.includes('IDENTIFICATION HAS CHANGED'))
+    return ['no-engine.ssh-host-key-changed', `the host key has changed; run "${command}" for details`];
   if (stderrText.includes('Host key verification failed'))
-    return `its host key is unknown; run "${command}" once and check it`;
+    return ['no-engine.ssh-host-key-unknown', `unknown host key; run "${command}" once to verify and accept it`];
   if (stderrText.includes('Permission denied'))
-    return `"${command}" is not let in; a key with a passphrase needs "ssh-add" where nobody can be asked for it`;
-  return sanitizeLine(stderrText.trim().split('\n').at(-1) ?? '') || `"${command}" does not get through`;
+    return [
+      'no-engine.ssh-login-denied',
+      `permission denied for "${command}"; if your key has a passphrase, run "ssh-add"`,
+    ];
+  const message = sanitizeLine(stderrText.trim().split('\n').at(-1) ?? '') || `"${command}" could not connect`;
+  return [message.includes('host key') ? 'no-engine.ssh-host-key-rejected' : 'no-engine.ssh-failed', message];
 }

@@ -31,12 +31,11 @@ export async function* watchSwarmEvents(
     let [before, tookMs] = [view.slots(), 0];
     for (;;) {
       // Poll less often if the swarm is large or has no services.
-      await sleep(before.length === 0 ? maxPollMs : Math.min(maxPollMs, Math.max(pollMs, 10 * tookMs)), undefined, {
-        signal,
-      });
-      const begun = performance.now();
+      const delayMs = before.length === 0 ? maxPollMs : Math.min(maxPollMs, Math.max(pollMs, 10 * tookMs));
+      await sleep(delayMs, undefined, { signal });
+      const startedAt = performance.now();
       await view.refresh();
-      tookMs = performance.now() - begun;
+      tookMs = performance.now() - startedAt;
       for (const event of slotChangeEvents(before, view.slots(), Date.now() + aheadMs)) all.write(event);
       before = view.slots();
     }

@@ -91,7 +91,7 @@ export function createManagerClient(engines: () => readonly Engine[]): Manager {
 
   async function queryManager<T>(request: (docker: Docker) => Promise<T>): Promise<T> {
     const managers = engines().flatMap(({ node }) => (node?.manages ? node.docker : []));
-    let failure = new StackError('precondition', 'this node is a worker; name a manager with --host');
+    let failure = new StackError('precondition.swarm-worker', 'this node is a worker; select a manager with --host');
     for (const docker of managers.toSorted((a, b) => Number(b === lastGood) - Number(a === lastGood))) {
       try {
         const response = await request(docker);
@@ -106,7 +106,7 @@ export function createManagerClient(engines: () => readonly Engine[]): Manager {
   }
 
   const get = <T>(path: string): Promise<T> =>
-    queryManager((docker) => getJson(docker, { what: 'ask the swarm', path, deadlineMs }) as Promise<T>);
+    queryManager((docker) => getJson(docker, { what: 'query the swarm', path, deadlineMs }) as Promise<T>);
 
   const inspectImage = (name: string): Promise<Image> =>
     get<Image>(`/images/${name}/json`).catch((error: unknown) => {

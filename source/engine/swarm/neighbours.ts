@@ -68,7 +68,7 @@ export function createNeighbours(view: SwarmView, engine: Engine, manager: Manag
     async dial(slot, port) {
       const [route] = routesTo(slot);
       if (route === undefined)
-        throw new StackError('unreachable', 'no task on a connected node shares a network with it');
+        throw new StackError('unreachable.swarm-no-route', 'no task on a connected node is on the same network');
       return startForwarder(engine, route.container.id, forwardCommand(port, route.address), {
         onExit: (code) => void ((code === 126 || code === 127) && unusableImages.add(route.container.image)),
       });

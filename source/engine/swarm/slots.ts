@@ -19,7 +19,7 @@ type SlotTask = { readonly details: ContainerDetails; readonly placed: PlacedTas
 export const isTask = ({ labels }: ContainerDetails): boolean => labels[taskLabel] !== undefined;
 export const slotName = (task: string): string => task.replace(/\.\w+$/, '');
 
-/** Merges the connected engines' task containers with the manager's state. `blind` is why that state is stale, or null. */
+/** Merges the connected engines' task containers with the manager's state. `managerProblem` is why that is stale. */
 export function slotsOf(
   containers: readonly ContainerDetails[],
   state: SwarmState,
@@ -40,13 +40,8 @@ export function slotsOf(
     tasks.set(name, { details, placed: tasks.get(name)?.placed, near: true });
   }
   const slots = Map.groupBy(tasks.values(), ({ details }) => slotName(details.labels[taskLabel] ?? ''));
-  return [...slots].map(([name, all]) =>
-    slotOf(
-      name,
-      all.toSorted((a, b) => createdAtOf(b) - createdAtOf(a)),
-      managerProblem,
-    ),
-  );
+  const newestFirst = (a: SlotTask, b: SlotTask) => createdAtOf(b) - createdAtOf(a);
+  return [...slots].map(([name, all]) => slotOf(name, all.toSorted(newestFirst), managerProblem));
 }
 
 const createdAtOf = ({ placed, details: { container } }: SlotTask): number =>
@@ -67,7 +62,7 @@ function slotOf(name: string, newestFirst: readonly SlotTask[], managerProblem: 
   const notice: ContainerNotice | null =
     managerProblem === null
       ? schedulingNotice(waiting, placed?.node)
-      : { level: 'unknown', text: `other nodes' tasks are not known: ${managerProblem}` };
+      : { level: 'unknown', text: `cannot list the tasks on other Swarm nodes: ${managerProblem}` };
   return {
     task: placed?.task,
     near,
@@ -107,7 +102,7 @@ function schedulingNotice(waiting: readonly SlotTask[], last: SwarmNode | undefi
   const gone = last?.Spec.Availability === 'drain' ? 'drained' : last?.Status.State === 'down' ? 'down' : null;
   const text =
     last !== undefined && gone !== null && why.startsWith('no suitable node')
-      ? `node ${nodeName(last)} is ${gone}, and Swarm has no other that fits`
+      ? `node ${nodeName(last)} is ${gone}, and Swarm has no other suitable node`
       : `Swarm cannot start a task: ${why}`;
   return { level: 'degraded', text };
 }

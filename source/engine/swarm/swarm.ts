@@ -14,11 +14,8 @@ import { createSwarmView, type SwarmView } from './view.ts';
  */
 export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Engine {
   const manager = createManagerClient(nodes);
-  const view = createSwarmView(
-    engine,
-    manager,
-    (id) => id !== undefined && nodes().some(({ node }) => node?.id === id),
-  );
+  const isConnected = (id: string | undefined) => id !== undefined && nodes().some(({ node }) => node?.id === id);
+  const view = createSwarmView(engine, manager, isConnected);
   const neighbours = createNeighbours(view, engine, manager);
   const remoteSlot = (id: string): SwarmSlot | undefined => [view.slot(id)].find((slot) => slot?.near === false);
 
@@ -26,7 +23,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     const slot = await view.find(name);
     // Fail early: a neighbour would hang while connecting to the address of a stopped task.
     if (slot === undefined || (!slot.near && slot.details.container.state !== 'running'))
-      throw new StackError('not-running', `${name} does not run`);
+      throw new StackError('not-running', `${name} is not running`);
     return slot.near
       ? startForwarder(engine, slot.details.container.id, forwardCommand(port))
       : neighbours.dial(slot, port);
@@ -61,9 +58,10 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     async readFile(id, path) {
       const slot = await view.find(id);
       // Also needed on connected nodes: Docker 20.10 returns only the empty file on which a secret is mounted.
-      const given = slot === undefined ? null : await neighbours.readFile(slot, path);
-      if (given === null && slot?.near === false) throw new StackError('rejected', `${path} is on another node`);
-      return given ?? engine.readFile(slot?.details.container.id ?? id, path);
+      const content = slot === undefined ? null : await neighbours.readFile(slot, path);
+      if (content === null && slot?.near === false)
+        throw new StackError('rejected.swarm-remote-node', `cannot read ${path}: the task runs on another Swarm node`);
+      return content ?? engine.readFile(slot?.details.container.id ?? id, path);
     },
     logs(id, ...rest) {
       const task = remoteSlot(id)?.task;
@@ -71,7 +69,7 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
     },
     usage(): UsageSampler {
       const sampler = engine.usage();
-      const remoteNodeError = new StackError('unreachable', "only its own node's engine measures it");
+      const remoteNodeError = new StackError('unreachable.swarm-remote-node', 'the task runs on another Swarm node');
       return {
         ...sampler,
         sample: async (all) =>
@@ -93,9 +91,10 @@ export function swarmEngine(engine: Engine, nodes: () => readonly Engine[]): Eng
 function refusal(slot: SwarmSlot | undefined, action: string): string | null {
   if (slot === undefined) return null;
   const { name, host = 'NODE' } = slot.details.container;
-  if (!slot.near) return `${name} is on node ${host}: for this, name that engine too, as with --host ssh://${host}`;
+  if (!slot.near)
+    return `${name} runs on node ${host}; connect to that node too, for example with --host ssh://${host}`;
   if (action === 'isolate')
-    return `${name} is a task of Swarm, which could not be put back on its network: use a partition`;
+    return `${name} is a Swarm task and could not be reconnected to its network afterwards; use a partition instead`;
   const condition = slot.task?.Spec.RestartPolicy?.Condition ?? 'any';
   const wouldNotBeReplaced =
     action === 'kill' ? condition === 'none' : (action === 'stop' || action === 'restart') && condition !== 'any';
@@ -106,7 +105,7 @@ function refusal(slot: SwarmSlot | undefined, action: string): string | null {
 async function requireAllowed(view: SwarmView, reference: string, action: string): Promise<string> {
   const slot = await view.find(reference);
   const why = refusal(slot, action);
-  if (why !== null) throw new StackError('precondition', why);
+  if (why !== null) throw new StackError('precondition.swarm-unsupported', why);
   return slot?.details.container.id ?? reference;
 }
 
@@ -122,10 +121,8 @@ function createSwarmControl(control: ContainerControl, view: SwarmView): Contain
       if (slot === undefined) return view.hadTask(id) ? undefined : control.start(id);
       if (slot.wanted) return;
       const service = slot.details.labels[serviceLabel];
-      throw new StackError(
-        'precondition',
-        `Swarm has given up on ${service}: docker service update --force ${service}`,
-      );
+      const message = `Swarm has stopped restarting ${service}; run docker service update --force ${service}`;
+      throw new StackError('precondition.swarm-not-restarting', message);
     },
     restart: guarded('restart', (id, graceS?: number) => control[view.hadTask(id) ? 'stop' : 'restart'](id, graceS)),
     kill: guarded('kill', control.kill),

@@ -2,7 +2,6 @@ import { toDetails } from '../details.ts';
 import type { ContainerDetails } from '../types.ts';
 import type { Image, Service, SwarmNode, Task } from './manager.ts';
 
-/** A task with its service, node and image. */
 export type PlacedTask = {
   readonly task: Task;
   readonly service: Service;

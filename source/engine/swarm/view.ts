@@ -46,7 +46,7 @@ export function createSwarmView(
     } catch (error) {
       if (!(error instanceof StackError)) throw error;
       managerProblem =
-        error.kind === 'precondition' ? error.message : 'no manager answers, as when they have lost their quorum';
+        error.kind === 'precondition' ? error.message : 'the managers did not answer and may have lost quorum';
     } finally {
       [merged, pendingRefresh, refreshedAt] = [null, null, performance.now()];
     }
@@ -66,11 +66,9 @@ export function createSwarmView(
 
   async function find(reference: string): Promise<SwarmSlot | undefined> {
     // Skip the refresh if the manager is hanging, so that it does not delay requests to a node.
-    if (
-      containers === null ||
-      (managerProblem === null && performance.now() - refreshedAt > maxAgeMs && pendingRefresh === null)
-    )
-      await list();
+    const needsRefresh =
+      managerProblem === null && performance.now() - refreshedAt > maxAgeMs && pendingRefresh === null;
+    if (containers === null || needsRefresh) await list();
     return slot(reference);
   }
 
