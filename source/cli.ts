@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import process from 'node:process';
-import { StackError, toProblem } from './base/errors.ts';
+import { errorCodeOf, StackError, toProblem } from './base/errors.ts';
 import { isUtf8 } from './base/locale.ts';
 import { holdYoungGeneration } from './base/young-generation.ts';
 import type { CommandDependencies } from './commands/command-dependencies.ts';
@@ -18,8 +18,10 @@ const env = process.env;
 const program = [process.execPath, process.argv[1] ?? ''];
 /** Probe timeout for one-off reports, generous enough for a busy machine. */
 const reportTimeoutMs = 2_000;
-const say = (line: string): void => void process.stderr.write(`paws-top: ${line}\n`);
+const printNotice = (line: string): void => void process.stderr.write(`paws-top: ${line}\n`);
 const isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true;
+/** Whether `--json` was given. Until the arguments are parsed, which may fail, it is taken from the raw command line. */
+let wantsJson = /^--json/.test(process.argv.find((arg) => /^--(json(=true)?)?$/.test(arg)) ?? '');
 
 /** Dispatches to a command or the terminal UI. Heavy modules are imported lazily. */
 async function main(argv: readonly string[]): Promise<number> {
@@ -29,43 +31,24 @@ async function main(argv: readonly string[]): Promise<number> {
     return exit.done;
   }
   const parsed =
-    argv.length === 0 ? defaultArguments() : (await import('./commands/arguments.ts')).parseArguments(argv, version);
+    argv.length === 0
+      ? { command: null, words: [], flags: defaultFlags }
+      : (await import('./commands/arguments.ts')).parseArguments(argv, version);
   if ('text' in parsed) {
     await write(process.stdout, `${parsed.text}\n`);
     return exit.done;
   }
   const { command, words } = parsed;
+  wantsJson = parsed.flags.json;
   if ((parsed.flags.sslmode ?? parsed.flags.sslrootcert) !== undefined)
     await (await import('./commands/ssl-flags.ts')).applySslFlags(parsed.flags, env);
   const loadScreen = async () => (await import('./ui/run.tsx')).loadScreen();
   const flags = await (await import('./commands/hosts.ts')).withHosts(parsed.flags, command, env, loadScreen);
   const left = command === 'heal' ? [] : await findLeftoverFaults(flags, command !== null || !isInteractive);
   if (command === null) return isInteractive ? screen(flags, left) : report(flags, []);
-  const handlers: Readonly<Record<string, (flags: Flags, words: readonly string[]) => Promise<number>>> = {
-    up,
-    down,
-    profile,
-    status: report,
-    drill,
-    heal,
-    logs,
-    events,
-    record,
-    metrics,
-    replay,
-    doctor,
-    init,
-    backup,
-    restore,
-    keys,
-  };
   const run = handlers[command];
-  if (run === undefined) throw new StackError('usage', `"${command}" is not wired`);
+  if (run === undefined) throw new StackError('usage.unknown-command', `command "${command}" is not implemented`);
   return run(flags, words);
-}
-
-function defaultArguments(): { command: null; words: readonly string[]; flags: Flags } {
-  return { command: null, words: [], flags: defaultFlags };
 }
 
 /** Runs the terminal UI. It draws the first frame before loading the database clients, so that startup feels instant. */
@@ -75,28 +58,21 @@ async function screen(flags: Flags, left: readonly JournalEntry[]): Promise<numb
     import('./commands/screen-dependencies.ts'),
     loadMonitor(flags, { whole: true, keepsPast: true }),
   ]);
-  const given = await createScreenDependencies({
-    flags,
-    env,
-    program,
-    version: version(),
-    monitor,
-    left,
-    openWatch: openDrillWatch,
-  });
+  const options = { flags, env, program, version: version(), monitor, left, openWatch: openDrillWatch };
+  const given = await createScreenDependencies(options);
   const onFirstFrame = (): void => {
     holdYoungGeneration();
     monitor.start();
   };
   const code = await runScreen({ monitor, ...given, readOnly: flags.readOnly, color: flags.color, onFirstFrame });
-  await given.close(say);
+  await given.close(printNotice);
   await monitor.stop();
   return code;
 }
 
 /** Replays a recording in the terminal UI; without a terminal or with `--json`, prints one report instead. */
 async function replay(flags: Flags, [name]: readonly string[]): Promise<number> {
-  if (name === undefined) throw new StackError('usage', 'replay takes a FILE that `paws-top record` wrote, or "demo"');
+  if (name === undefined) throw new StackError('usage.missing-argument', 'replay requires a recording FILE, or "demo"');
   if (flags.json || !isInteractive) return report({ ...flags, from: name }, []);
   const [{ runScreen }, { openReplay }, { systemClock }] = await Promise.all([
     import('./ui/run.tsx'),
@@ -106,7 +82,7 @@ async function replay(flags: Flags, [name]: readonly string[]): Promise<number> 
   const { notes, close, monitor, ...means } = openReplay(name, flags, systemClock);
   const code = await runScreen({ monitor, means, readOnly: flags.readOnly, color: flags.color, mouse: flags.mouse });
   close();
-  for (const note of notes) say(note);
+  for (const note of notes) printNotice(note);
   return code;
 }
 
@@ -119,10 +95,7 @@ async function up(flags: Flags, [profile]: readonly string[]): Promise<number> {
     install: flags.install,
     observe: flags.observe,
     openMeans: switchoverDependencies(flags),
-    ready: async () => {
-      const { checkReadiness } = await import('./commands/stack/up-wait.ts');
-      return checkReadiness(monitor);
-    },
+    ready: async () => (await import('./commands/stack/up-wait.ts')).checkReadiness(monitor),
   })
     .catch((error: unknown) => offerDemoWithoutEngine(error, flags))
     .finally(() => monitor.stop());
@@ -154,7 +127,7 @@ function switchoverDependencies(flags: Flags) {
 
 /** Wraps a lazily loaded command and passes it the shared command dependencies. */
 const withCommandDependencies =
-  (load: () => Promise<(means: CommandDependencies) => Promise<number>>) =>
+  (load: () => Promise<(dependencies: CommandDependencies) => Promise<number>>) =>
   async (flags: Flags, words: readonly string[]): Promise<number> => {
     const command = await load();
     return command({
@@ -173,28 +146,37 @@ const withCommandDependencies =
         stream: process.stdout,
       },
       stderr: process.stderr,
+      printError,
       color: supportsColor(process.stderr, flags, env),
       interrupted: () => mutatingCommandOptions(flags).signal,
       ended: createInterruptSignal,
     });
   };
 const report = withCommandDependencies(async () => (await import('./commands/status/status-command.ts')).statusCommand);
-const drill = withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand);
-const profile = withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profile);
-const init = withCommandDependencies(async () => (await import('./commands/stack/init.ts')).init);
-const doctor = withCommandDependencies(async () => (await import('./commands/doctor/doctor.ts')).doctor);
-const events = withCommandDependencies(async () => (await import('./commands/events/events.ts')).events);
-const record = withCommandDependencies(async () => (await import('./commands/recording/record.ts')).record);
-const metrics = withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metrics);
-const backup = withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backup);
-const restore = withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restore);
+const handlers: Readonly<Record<string, (flags: Flags, args: readonly string[]) => Promise<number>>> = {
+  up,
+  down,
+  heal,
+  logs,
+  replay,
+  keys,
+  status: report,
+  drill: withCommandDependencies(async () => (await import('./commands/drill/drill-command.ts')).drillCommand),
+  profile: withCommandDependencies(async () => (await import('./commands/stack/profile.ts')).profile),
+  init: withCommandDependencies(async () => (await import('./commands/stack/init.ts')).init),
+  doctor: withCommandDependencies(async () => (await import('./commands/doctor/doctor.ts')).doctor),
+  events: withCommandDependencies(async () => (await import('./commands/events/events.ts')).events),
+  record: withCommandDependencies(async () => (await import('./commands/recording/record.ts')).record),
+  metrics: withCommandDependencies(async () => (await import('./commands/metrics/metrics.ts')).metrics),
+  backup: withCommandDependencies(async () => (await import('./commands/stack/backup.ts')).backup),
+  restore: withCommandDependencies(async () => (await import('./commands/stack/restore.ts')).restore),
+};
 
 /** Opens a monitor for drills. It polls twice as often as the UI, with a timeout that a busy machine can meet. */
 async function openDrillWatch(flags: Flags): Promise<DrillMonitor> {
   const { watchOf } = await import('./commands/drill/drill-context.ts');
-  return watchOf(
-    await loadMonitor({ ...flags, interval: Math.min(flags.interval, 500) }, { deadlineMs: 900, ignoresJournal: true }),
-  );
+  const interval = Math.min(flags.interval, 500);
+  return watchOf(await loadMonitor({ ...flags, interval }, { deadlineMs: 900, ignoresJournal: true }));
 }
 
 async function heal(flags: Flags): Promise<number> {
@@ -206,13 +188,8 @@ async function heal(flags: Flags): Promise<number> {
   }
   refuseReadOnly(flags);
   const { heal } = await import('./commands/stack/heal.ts');
-  return heal({
-    env,
-    project: flags.project ?? null,
-    ...(await means()),
-    write: (text) => write(process.stdout, text),
-    stderr: process.stderr,
-  });
+  const output = { write: (text: string) => write(process.stdout, text), stderr: process.stderr };
+  return heal({ env, project: flags.project ?? null, ...(await means()), ...output });
 }
 
 async function findLeftoverFaults(flags: Flags, headless: boolean): Promise<readonly JournalEntry[]> {
@@ -222,17 +199,17 @@ async function findLeftoverFaults(flags: Flags, headless: boolean): Promise<read
 }
 
 async function logs(flags: Flags, words: readonly string[]): Promise<number> {
-  const means = {
+  const options = {
     flags,
     services: words,
     connect: async () => (await import('./engine/connect.ts')).connectEngine({ host: flags.host ?? null, env }),
     stdout: process.stdout,
     color: supportsColor(process.stdout, flags, env),
-    say,
+    say: printNotice,
     interrupted: createInterruptSignal(),
   };
-  if (flags.archive !== undefined) return (await import('./commands/logs/logs-archive.ts')).archiveLogs(means);
-  return (await import('./commands/logs/logs.ts')).logs(means);
+  if (flags.archive !== undefined) return (await import('./commands/logs/logs-archive.ts')).archiveLogs(options);
+  return (await import('./commands/logs/logs.ts')).logs(options);
 }
 
 /** Returns the shared options of commands that change the stack. Throws with `--read-only`. */
@@ -255,14 +232,12 @@ async function keys(flags: Flags): Promise<number> {
   return exit.done;
 }
 
-/** Lazily imports and opens a monitor. */
 async function loadMonitor(flags: Flags, monitorOptions: OpenMonitorOptions = {}): Promise<Monitor> {
   return (await import('./commands/open-monitor.ts')).openMonitor({ flags, env, ...monitorOptions });
 }
 
 function version(): string {
-  const found: unknown = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
-  return (found as { version: string }).version;
+  return JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8')).version;
 }
 
 /** Resolves when the text has been written or the reader has closed the stream. */
@@ -270,13 +245,21 @@ function write(stream: NodeJS.WriteStream, text: string): Promise<void> {
   return new Promise((resolve) => stream.write(text, () => resolve()));
 }
 
-async function fail(error: unknown): Promise<number> {
-  const { kind, message, cause } = toProblem(error);
+function printError(error: unknown): Promise<void> {
+  const problem = toProblem(error);
+  const { kind, message, cause } = problem;
   // Multi-line messages end in a command to paste, so put the cause on its own line.
   const gap = message.includes('\n') ? '\n' : ' ';
-  const why = cause === null || message.includes(cause) ? '' : `${gap}(${cause})`;
+  const text = cause === null || message.includes(cause) ? message : `${message}${gap}(${cause})`;
   const trace = kind === 'internal' && error instanceof Error ? `${error.stack}\n` : '';
-  await write(process.stderr, `paws-top: ${message}${why}\n${trace}`);
+  const json = JSON.stringify({ schema: 1, error: { code: errorCodeOf(problem), message: text } });
+  return write(process.stderr, `paws-top: ${text}\n${trace}${wantsJson ? `${json}\n` : ''}`);
+}
+
+/** Prints the error and returns its exit code. */
+async function fail(error: unknown): Promise<number> {
+  await printError(error);
+  const { kind } = toProblem(error);
   if (kind === 'usage') return exit.usage;
   return kind === 'no-engine' || kind === 'not-permitted' ? exit.noEngine : exit.failed;
 }

@@ -41,31 +41,26 @@ export async function openActionDependencies(
   const { cli, run } = engineTools(engine, { env });
   const containers = async () => (await engine.list()).filter(({ container }) => container.project === project);
 
-  const means: ActionDependencies = {
+  const dependencies: ActionDependencies = {
     engine,
     env,
     project,
     cli,
-    access: async () =>
-      filterConnectionsByCluster(
-        cluster,
-        (await survey(engine, await engine.list(), { project })).access,
-        watch.latest(),
-      ),
+    async access() {
+      const { access } = await survey(engine, await engine.list(), { project });
+      return filterConnectionsByCluster(cluster, access, watch.latest());
+    },
     containers,
     seen: () => watch.latest(),
     async until(fulfilled, { deadlineMs, what, signal }) {
       const state = await watch.until(fulfilled, deadlineMs, signal);
-      if (state === null) throw new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`);
-      return state;
+      if (state !== null) return state;
+      throw new StackError('timeout', `timed out after ${deadlineMs / 1_000} s waiting for: ${what}`);
     },
     async compose() {
       const found = await findCompose(run);
       if (found === null)
-        throw new StackError(
-          'precondition',
-          'there is no Compose v2 here, which makes and starts containers: install it (docker-compose-plugin)',
-        );
+        throw new StackError('precondition.no-compose', 'Compose v2 not found: install docker-compose-plugin');
       const file = await resolveComposeProject(options, await containers());
       return {
         project: file,
@@ -75,7 +70,7 @@ export async function openActionDependencies(
     ...openActionJournal({ env, project, host, engine: engine.address, program, ...createHealDependencies(env) }),
   };
   return {
-    means,
+    means: dependencies,
     async close() {
       engine.close();
       await watch.stop();
@@ -89,14 +84,14 @@ export async function resolveComposeProject(
   [container]: readonly ContainerDetails[],
 ): Promise<ComposeProject> {
   if (container?.labels['com.docker.swarm.task.name'] !== undefined) {
-    throw new StackError('precondition', `"${project}" is a stack of Swarm, which Compose cannot change`);
+    throw new StackError('precondition.swarm-stack', `"${project}" is a Swarm stack, so Compose cannot change it`);
   }
   if (composeFile !== null || container === undefined) return openComposeProject({ project, env, composeFile });
   const files = composeFilesFromLabels(container.labels);
-  if (files === null) {
-    throw new StackError('precondition', `the containers of "${project}" do not say which compose file made them`);
-  }
+  if (files === null)
+    throw new StackError('precondition.no-compose-file', `the container labels of "${project}" name no compose file`);
   return openComposeProject({ project, env, composeFile: files }).catch((error: unknown) => {
-    throw error instanceof StackError ? new StackError('precondition', error.message, { cause: error }) : error;
+    if (!(error instanceof StackError)) throw error;
+    throw new StackError('precondition.invalid-compose-file', error.message, { cause: error });
   });
 }

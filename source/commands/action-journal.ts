@@ -9,29 +9,20 @@ import { startWatchdog } from '../drills/journal/watchdog.ts';
 import { stackDir, withStateDir } from '../engine/state-dir.ts';
 import type { JournalEntry } from '../systems/kit/drills/types.ts';
 import type { ActionDependencies } from '../systems/kit/types.ts';
+import type { ActionDependenciesOptions } from './action-dependencies.ts';
+
+type ActionJournalOptions = Pick<ActionDependenciesOptions, 'env' | 'project' | 'host' | 'program'> &
+  Pick<HealOptions, 'connect' | 'mend'> &
+  Required<Pick<JournalEntry, 'engine'>>;
+type ActionJournal = Pick<ActionDependencies, 'unsettled' | 'settle' | 'keep'>;
 
 /**
  * Records an action's temporary changes in the fault journal. An action holds the same lock as drills, so only one
  * process changes the stack at a time. If this process is killed, a watchdog process undoes the changes: for example, a
  * Redis master that was being demoted accepts writes again a few seconds later.
  */
-export function openActionJournal({
-  env,
-  project,
-  host,
-  engine,
-  program,
-  ...healing
-}: {
-  readonly env: NodeJS.ProcessEnv;
-  readonly project: string;
-  /** The value of `--host`; null if it was not given. */
-  readonly host: string | null;
-  /** Address of the engine. */
-  readonly engine: string;
-  /** The command line that starts another instance of this program. */
-  readonly program: readonly string[];
-} & Pick<HealOptions, 'connect' | 'mend'>): Pick<ActionDependencies, 'unsettled' | 'settle' | 'keep'> {
+export function openActionJournal(options: ActionJournalOptions): ActionJournal {
+  const { env, project, host, engine, program, ...healing } = options;
   const journal = openJournal({ env, project });
   const folder = join(stackDir(env, project), 'drilling');
   let held: Promise<FileLock> | null = null;
@@ -58,13 +49,13 @@ export function openActionJournal({
       );
       const messages = open.map(async (entry) =>
         (await isLeftBehind(entry, Date.now()))
-          ? `a fault is still in the journal (${entry.what}): run paws-top heal`
-          : `process ${entry.owner.pid} is at it (${entry.what}): wait until it is done`,
+          ? `a fault has not been undone yet (${entry.what}): run paws-top heal`
+          : `process ${entry.owner.pid} is changing the stack (${entry.what}): wait until it finishes`,
       );
       const known = users > 0 || open.some(({ owner }) => owner.pid === holder?.pid);
       return [
         ...(await Promise.all(messages)),
-        ...(holder === null || known ? [] : [`process ${holder.pid} runs a drill: wait until it is done`]),
+        ...(holder === null || known ? [] : [`process ${holder.pid} is running a drill: wait until it finishes`]),
         ...unreadable,
       ];
     },
@@ -84,7 +75,7 @@ export function openActionJournal({
         const left = (await journal.list()).entries.filter(isLeftover).flatMap(({ undo }) => undo);
         if (left.length > 0 && left.every(({ op }) => op === 'system')) return;
         // Use the error kind of a member that does not respond yet, so that callers may retry.
-        throw new StackError('unreachable', toProblem(error).message, { cause: error });
+        throw new StackError('unreachable.undo-pending', toProblem(error).message, { cause: error });
       });
     },
     async keep(what, undo, { maxMs = defaultMaxMs } = {}) {
@@ -115,7 +106,7 @@ export function openActionJournal({
         await journal.write(entry);
         return async ({ left } = { left: false }) => {
           try {
-            if (left) await journal.noteFailure(entry, 'the action could not undo it');
+            if (left) await journal.noteFailure(entry, 'the action could not undo this change');
             else await journal.remove(id);
           } finally {
             ownEntryIds.delete(id);
@@ -137,8 +128,6 @@ const defaultMaxMs = 3_600_000;
 async function acquireLock(folder: string): Promise<FileLock> {
   const lock = await withStateDir(folder, () => tryLock(folder));
   if ('release' in lock) return lock;
-  throw new StackError(
-    'precondition',
-    `process ${lock.heldBy.pid} is running a drill, or changing the stack: wait until it is done`,
-  );
+  const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait until it finishes`;
+  throw new StackError('precondition.locked', message);
 }

@@ -6,16 +6,11 @@ import { commandOf, commands } from './command-table.ts';
 import { completionScript } from './completion-scripts.ts';
 import { flagSpecOf, flagText, kebab } from './flag-line.ts';
 import { flagTable, receiverKinds, terminalNotificationKinds } from './flag-table.ts';
-import { type Flags, globalFlags, screenFlags } from './flags.ts';
+import { conflictingFlags, type Flags, globalFlags, invalidValue, screenFlags } from './flags.ts';
 import { commandHelp, helpText } from './help.ts';
 import { checkLogFlags } from './logs/logs-flags.ts';
 
-/** The parsed and validated command line. */
-export type Arguments = {
-  readonly command: string | null;
-  readonly words: readonly string[];
-  readonly flags: Flags;
-};
+export type Arguments = { readonly command: string | null; readonly words: readonly string[]; readonly flags: Flags };
 
 /**
  * Parses the command line. For `--help` and `--version`, returns the text to print.
@@ -42,29 +37,27 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   checkFlags(command, joined);
   if (command === 'completion') return { text: completionScript(words[0]) };
   if (command === 'help') return { text: helpOn(words[0]) };
-  if (!(flags.interval >= 100)) throw new StackError('usage', '--interval takes milliseconds, 100 or more');
-  for (const { name, least, most } of integerFlags) {
-    if (Number.isInteger(flags[name]) && flags[name] >= least && flags[name] <= most) continue;
-    throw new StackError('usage', `${flagText(name, command)} takes a whole number from ${least} to ${most}`);
+  if (!(flags.interval >= 100)) throw invalidValue('--interval must be at least 100 (milliseconds)');
+  for (const { name, min, max } of integerFlags) {
+    if (Number.isInteger(flags[name]) && flags[name] >= min && flags[name] <= max) continue;
+    throw invalidValue(`${flagText(name, command)} must be an integer from ${min} to ${max}`);
   }
-  if (!(flags.timeout > 0)) throw new StackError('usage', '--timeout takes seconds, more than 0');
+  if (!(flags.timeout > 0)) throw invalidValue('--timeout must be a number of seconds greater than 0');
   const timeout = Math.min(flags.timeout * 1_000, maxTimerMs);
   const hasIntervalFlag = joined.some((arg) => arg.startsWith('--interval'));
   const interval = hasIntervalFlag
     ? Math.min(flags.interval, maxTimerMs)
     : Number(flagSpecOf('interval', command).default);
-  if (!(flags.speed > 0)) throw new StackError('usage', '--speed takes a number, more than 0');
+  if (!(flags.speed > 0)) throw invalidValue('--speed must be a number greater than 0');
   const { notify = [] } = flags;
   const allowedChannels: readonly string[] = command === null ? flagTable.notify.fill : receiverKinds;
   if (notify.some((channel) => !allowedChannels.includes(channel)))
-    throw new StackError('usage', `--notify takes ${allowedChannels.join(', ')}`);
-  if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1) {
-    throw new StackError('usage', `--notify takes only one of ${terminalNotificationKinds.join(', ')}`);
-  }
+    throw invalidValue(`--notify must be one of: ${allowedChannels.join(', ')}`);
+  if (terminalNotificationKinds.filter((notice) => notify.includes(notice)).length > 1)
+    throw conflictingFlags(`--notify accepts only one of: ${terminalNotificationKinds.join(', ')}`);
   const named = flags.host?.length ? joinHosts(flags.host) : undefined;
-  if (flags.config !== undefined && named !== undefined) {
-    throw new StackError('usage', '--config names members that no engine is needed for; leave --host out');
-  }
+  if (flags.config !== undefined && named !== undefined)
+    throw conflictingFlags('cannot use --host with --config, which connects to members without a container engine');
   const host = flags.config === undefined ? named : toMembersFileAddress(resolve(flags.config));
   const { app = [], appHeader = [] } = flags;
   return {
@@ -75,12 +68,12 @@ export function parseArguments(argv: readonly string[], version: () => string): 
 }
 
 const integerFlags = [
-  { name: 'repeat', least: 1, most: 1_000 },
-  { name: 'seed', least: 0, most: 2 ** 32 - 1 },
-  { name: 'steps', least: 1, most: 1_000 },
-  { name: 'rate', least: 1, most: 500 },
-  { name: 'context', least: 0, most: 1_000 },
-  { name: 'logLines', least: 1_000, most: 10_000_000 },
+  { name: 'repeat', min: 1, max: 1_000 },
+  { name: 'seed', min: 0, max: 2 ** 32 - 1 },
+  { name: 'steps', min: 1, max: 1_000 },
+  { name: 'rate', min: 1, max: 500 },
+  { name: 'context', min: 0, max: 1_000 },
+  { name: 'logLines', min: 1_000, max: 10_000_000 },
 ] as const;
 
 /** The longest delay that setTimeout supports (31 bits, about 24 days); a longer one fires immediately. */
@@ -96,11 +89,15 @@ function checkCommand(command: string | null, words: readonly string[]): void {
   if (command === null) return;
   const known = commandOf(command);
   if (known === null) {
-    throw new StackError('usage', `unknown command "${command}"; there are ${Object.keys(commands).join(', ')}`);
+    const names = Object.keys(commands).join(', ');
+    throw new StackError('usage.unknown-command', `unknown command "${command}"; available commands: ${names}`);
   }
   if (words.length > known.most) {
-    const takes = known.most === 0 ? 'takes no words' : `takes ${known.words} only`;
-    throw new StackError('usage', `"${words[known.most]}" is too much; paws-top ${command} ${takes}`);
+    const takes = known.most === 0 ? 'takes no arguments' : `takes only ${known.words}`;
+    throw new StackError(
+      'usage.unexpected-argument',
+      `unexpected argument "${words[known.most]}": ${command} ${takes}`,
+    );
   }
 }
 
@@ -116,7 +113,7 @@ function joinValues(argv: readonly string[]): readonly string[] {
 }
 
 const repeatable = new Set(
-  Object.entries(flagTable).flatMap(([name, words]) => ('isMultiple' in words ? `--${kebab(name)}` : [])),
+  Object.entries(flagTable).flatMap(([name, spec]) => ('isMultiple' in spec ? `--${kebab(name)}` : [])),
 );
 
 /** Rejects repeated flags with a usage error, before meow throws its own error for them. */
@@ -127,7 +124,7 @@ function checkDuplicateFlags(argv: readonly string[]): void {
     const name = /^--[^=]+/.exec(arg)?.[0].replace(/^--no-/, '--');
     if (name === undefined) continue;
     if (seen.has(name) && !repeatable.has(name))
-      throw new StackError('usage', `${name} is given twice; once is enough`);
+      throw new StackError('usage.duplicate-flag', `${name} was given more than once`);
     seen.add(name);
   }
 }
@@ -141,18 +138,20 @@ function checkFlags(command: string | null, argv: readonly string[]): void {
     if (!arg.startsWith('-') || arg === '-' || /^-\d/.test(arg)) continue;
     const name = arg.split('=', 1)[0] ?? '';
     if (allowed.includes(name) || isUnlistedFlag(name, own)) continue;
-    throw new StackError('usage', `unknown flag ${name}; allowed here: ${allowed.join(' ')} --version --help`);
+    const hint = `available flags: ${allowed.join(' ')} --version --help`;
+    throw new StackError('usage.unknown-flag', `unknown flag ${name}; ${hint}`);
   }
   const lacksValue = (arg: string, index: number): boolean =>
     wantsValue.test(arg) && (argv[index + 1]?.startsWith('--') ?? true);
   const flagWithoutValue = argv.find(lacksValue);
-  if (flagWithoutValue !== undefined) throw new StackError('usage', `${flagWithoutValue} needs a value`);
+  if (flagWithoutValue !== undefined)
+    throw new StackError('usage.missing-value', `${flagWithoutValue} requires a value`);
 }
 
 /** Whether this is a flag that is accepted although help omits it, such as `--color`, which restates a default. */
-function isUnlistedFlag(spelt: string, own: readonly (keyof Flags)[]): boolean {
-  if (/^--(no-)?follow$/.test(spelt)) return own.includes('follow');
-  return /^--(heal|color|mouse|dead-man)$/.test(spelt);
+function isUnlistedFlag(flag: string, own: readonly (keyof Flags)[]): boolean {
+  if (/^--(no-)?follow$/.test(flag)) return own.includes('follow');
+  return /^--(heal|color|mouse|dead-man)$/.test(flag);
 }
 const wantsValue = new RegExp(
   `^--(${Object.entries(flagTable)

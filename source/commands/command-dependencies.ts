@@ -1,4 +1,3 @@
-/** The dependencies passed to a command that changes or inspects the stack. */
 import type { Monitor } from '../monitor/types.ts';
 import type { DrillMonitor } from '../systems/kit/drills/types.ts';
 import type { TextOptions } from '../text/plain-table.ts';
@@ -11,14 +10,10 @@ export type CommandDependencies = {
   readonly env: NodeJS.ProcessEnv;
   /** The command line that starts another instance of this program. */
   readonly program: readonly string[];
-  /** Returns the version from package.json. */
   readonly version: () => string;
-  /**
-   * Opens an unstarted monitor of `--project` or the discovered stack. With `pushes`, it also subscribes to the
-   * systems' notifications. `openWatch` instead returns a started monitor of the given project (default: from the
-   * flags) that polls twice as often as the UI.
-   */
+  /** Opens an unstarted monitor of the stack. With `pushes`, it also subscribes to the systems' notifications. */
   readonly openMonitor: (pushes: boolean) => Promise<Monitor>;
+  /** Opens a started monitor of a project (default: from the flags) that polls twice as often as the UI. */
   readonly openWatch: (project?: string) => Promise<DrillMonitor>;
   readonly stdout: TextOptions & {
     readonly write: (text: string) => Promise<void>;
@@ -26,6 +21,8 @@ export type CommandDependencies = {
     readonly stream: NodeJS.WritableStream;
   };
   readonly stderr: ProgressOutput;
+  /** Prints an error to stderr. With `--json`, its code and message follow as one line of JSON. */
+  readonly printError: (error: unknown) => Promise<void>;
   /** Whether stderr supports colour. */
   readonly color: boolean;
   /** Returns a signal that aborts when the process is interrupted. Throws a `usage` error with `--read-only`. */

@@ -213,7 +213,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: ['json'],
     does: 'check the machine and the stack for problems, and suggest fixes',
     more: ['Each finding says how it was found and why it matters. Nothing is changed.'],
-    exits: { 0: 'nothing found', 1: 'findings', 69: 'no engine' },
+    exits: { 0: 'no problems found', 1: 'problems found', 69: 'no engine' },
     examples: ['paws-top doctor'],
   },
   init: {
@@ -247,7 +247,7 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     flags: ['yes', 'inPlace'],
     does: 'restore all PostgreSQL databases from a backup to the primary',
     more: [
-      'Lists the databases that are replaced, and asks. Loads the backup beside the old data and swaps at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
+      'Lists the databases that will be replaced and asks for confirmation. Loads the backup alongside the old data and swaps them at the end, so an interrupted restore changes nothing. Existing roles keep their passwords.',
     ],
     exits: mutatingExitCodes,
     examples: ['paws-top restore stack.sql.gz'],
@@ -289,7 +289,6 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
   },
 };
 
-/** Returns the command with this name, or null if there is none. */
 export function commandOf(name: string | null): CommandSpec | null {
   return (name !== null && Object.hasOwn(commands, name) && commands[name]) || null;
 }

@@ -1,10 +1,7 @@
-import { StackError } from '../base/errors.ts';
 import { shells } from './flag-table.ts';
+import { invalidValue } from './flags.ts';
 
-/**
- * Shell completion scripts. On each Tab they call `paws-top completion -- WORDS…`, where the last argument is the one
- * being typed. See completion.ts for the output format.
- */
+/** On each Tab, a script calls `paws-top completion -- ARGS…`; the last argument is the one being typed. */
 const scripts = {
   bash: `_paws_top() {
   local current=\${COMP_WORDS[COMP_CWORD]} line
@@ -61,6 +58,6 @@ complete -c paws-top -f -a '(__paws_top)'
 /** @throws StackError `usage` */
 export function completionScript(wanted: string | undefined): string {
   const shell = shells.find((name) => name === wanted);
-  if (shell === undefined) throw new StackError('usage', `completion takes ${shells.join(', ')}`);
+  if (shell === undefined) throw invalidValue(`completion requires one of these shells: ${shells.join(', ')}`);
   return scripts[shell];
 }

@@ -19,13 +19,13 @@ export type CompletionLookup = (
  * to make the shell complete paths.
  */
 export async function completeArguments(typed: readonly string[], lookup: CompletionLookup): Promise<string> {
-  const { command, words, said, pending, current } = parseTyped(typed);
+  const { command, words, typedFlags, pending, current } = parseTyped(typed);
   const candidates = await (async (): Promise<readonly Candidate[] | string> => {
-    if (pending !== null) return candidatesFor(flagSpecOf(pending, command).fill, said, lookup);
-    if (current.startsWith('-')) return flagsOf(command, said);
-    if (command === null) return candidatesFor('command', said, lookup);
+    if (pending !== null) return candidatesFor(flagSpecOf(pending, command).fill, typedFlags, lookup);
+    if (current.startsWith('-')) return flagsOf(command, typedFlags);
+    if (command === null) return candidatesFor('command', typedFlags, lookup);
     const known = commandOf(command);
-    return known !== null && words.length < known.most ? candidatesFor(known.fill, said, lookup) : [];
+    return known !== null && words.length < known.most ? candidatesFor(known.fill, typedFlags, lookup) : [];
   })();
   if (typeof candidates === 'string') return `:${candidates}\n`;
   return candidates
@@ -61,7 +61,7 @@ function parseTyped(typed: readonly string[]) {
     } else if (!word.startsWith('-')) positionals.push(word);
   }
   const [command = null, ...rest] = positionals;
-  return { command, words: rest, said: typedFlags, pending, current };
+  return { command, words: rest, typedFlags, pending, current };
 }
 
 function flagsOf(command: string | null, typedFlags: TypedFlags): readonly Candidate[] {

@@ -20,8 +20,8 @@ export function flagSpecOf(name: FlagName, command: string | null): FlagSpec {
 
 /** Returns a flag as it is typed. A flag that is on by default is shown in its `--no-` form. */
 export function flagText(name: FlagName, command: string | null): string {
-  const { type, default: defaultNote }: FlagSpec = flagTable[name];
-  const isOn = (type === 'boolean' && defaultNote === true) || (name === 'follow' && command === 'logs');
+  const { type, default: defaultValue }: FlagSpec = flagTable[name];
+  const isOn = (type === 'boolean' && defaultValue === true) || (name === 'follow' && command === 'logs');
   return `--${isOn ? 'no-' : ''}${kebab(name)}`;
 }
 

@@ -25,7 +25,6 @@ export type FlagSpec = {
   /** A short description, shown in help and on the command reference page. */
   readonly does: string;
   readonly fill?: CompletionSource;
-  /** The flag is repeatable. */
   readonly isMultiple?: true;
 };
 
@@ -52,7 +51,7 @@ export const flagTable = {
     type: 'string',
     isMultiple: true,
     value: 'URL',
-    does: 'use this engine, such as ssh://HOST (repeatable; default: as docker does)',
+    does: 'use this engine, such as ssh://HOST (repeatable; default: same as docker)',
   },
   sslmode: {
     type: 'string',
@@ -97,12 +96,7 @@ export const flagTable = {
     does: 'drop the old data first, for a disk without room for both copies',
   },
   yesRemote: { type: 'boolean', default: false, does: 'do not ask for confirmation, even on a remote engine' },
-  app: {
-    type: 'string',
-    isMultiple: true,
-    value: 'URL',
-    does: 'health-check this URL during the drill (repeatable)',
-  },
+  app: { type: 'string', isMultiple: true, value: 'URL', does: 'health-check this URL during the drill (repeatable)' },
   appCommand: { type: 'string', value: 'CMD', does: 'run this command as a health check; exit code 0 means healthy' },
   appMethod: { type: 'string', value: 'M', does: 'use this HTTP method for --app (default: GET)' },
   appHeader: {
@@ -126,11 +120,7 @@ export const flagTable = {
     value: 'T',
     does: 'start at this time: 10m or 1h30m ago, a time of day (21:10) or an ISO time',
   },
-  tail: {
-    type: 'string',
-    value: 'N',
-    does: 'read only the last N lines of each service, counted before filtering',
-  },
+  tail: { type: 'string', value: 'N', does: 'read only the last N lines of each service, counted before filtering' },
   grep: {
     type: 'string',
     value: 'RE',
@@ -172,16 +162,8 @@ export const flagTable = {
     value: 'ADDRESS',
     does: 'serve metrics at this address; "none" disables them',
   },
-  observe: {
-    type: 'boolean',
-    default: false,
-    does: 'also start Prometheus, exporters, alerting rules and Grafana',
-  },
-  mouse: {
-    type: 'boolean',
-    default: true,
-    does: 'do not capture the mouse, so that the terminal can select text',
-  },
+  observe: { type: 'boolean', default: false, does: 'also start Prometheus, exporters, alerting rules and Grafana' },
+  mouse: { type: 'boolean', default: true, does: 'do not capture the mouse, so that the terminal can select text' },
   logLines: { type: 'number', default: 100_000, value: 'N', does: 'keep this many log lines in memory' },
   logBytes: { type: 'string', default: '64M', value: 'SIZE', does: 'limit the memory used for log lines' },
   deadMan: { type: 'string', does: 'run as the watchdog process (internal)' },

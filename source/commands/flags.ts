@@ -24,12 +24,12 @@ export type Flags = ParsedFlags & {
     | (FlagDefinitions[Name] extends { readonly default: unknown } ? never : undefined);
 };
 
-const { help: _, version: __, ...said } = flagTable;
+const { help: _, version: __, ...valueFlags } = flagTable;
 
 /** The flags of a bare `paws-top`. They are available without loading the parser, which would delay the first frame. */
 export const defaultFlags = {
   ...Object.fromEntries(
-    Object.entries(said).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
+    Object.entries(valueFlags).map(([name, spec]) => [name, 'default' in spec ? spec.default : undefined]),
   ),
   timeout: 120_000,
   app: [],
@@ -55,9 +55,14 @@ export const globalFlags = [
 /** Flags that the bare command accepts in addition to the global ones. */
 export const screenFlags = ['logLines', 'logBytes', 'notify', 'mouse', 'heartbeat'] as const;
 
+/** Creates the usage error for a flag or argument whose value is not allowed. */
+export const invalidValue = (message: string): StackError => new StackError('usage.invalid-value', message);
+/** Creates the usage error for flags that cannot be used together. */
+export const conflictingFlags = (message: string): StackError => new StackError('usage.conflicting-flags', message);
+
 /** Guards commands that change the stack. @throws StackError `usage` if `--read-only` is set */
 export function refuseReadOnly({ readOnly }: Flags): void {
-  if (readOnly) throw new StackError('usage', 'with --read-only nothing is changed; leave one of the two out');
+  if (readOnly) throw new StackError('usage.read-only', 'cannot use --read-only with a command that changes the stack');
 }
 
 /** Returns the project name for `up`; undefined if only Compose can determine it. */

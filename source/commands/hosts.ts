@@ -19,8 +19,7 @@ const offlineCommands: readonly (string | null)[] = ['replay', 'keys'];
 
 /**
  * Resolves the engine hosts from `--host`, or else from the project file in this directory. With a terminal, logs in
- * over ssh now, while ssh can still prompt. @throws StackError `usage` for an invalid address, instead of retrying it
- * forever
+ * over ssh now, while ssh can still prompt. @throws StackError `usage` for an invalid address
  */
 export async function withHosts(
   flags: Flags,
@@ -37,7 +36,7 @@ export async function withHosts(
     (isLive && (flags.swarm || !singleHostCommands.includes(command)) ? await hostsFor(command, env) : undefined);
   const named = host === undefined ? [] : splitHosts(host);
   if (named.length > 1 && singleHostCommands.includes(command) && !flags.swarm) {
-    throw new StackError('usage', `${command} works on one host at a time: give one --host`);
+    throw new StackError('usage.multiple-hosts', `${command} works on one host at a time: pass only one --host`);
   }
   const endpoints =
     host === undefined

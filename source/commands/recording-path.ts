@@ -11,5 +11,5 @@ export const recordingPath = (name: string): string =>
 /** Rejects the name `demo`, which `replay` would resolve to the bundled recording. @throws StackError `usage` */
 export function checkNewRecording(name: string): void {
   if (name !== demo) return;
-  throw new StackError('usage', `"${demo}" is the recording that comes with paws-top; name another file, or ./${demo}`);
+  throw new StackError('usage.reserved-name', `"${demo}" names the built-in recording: use another name, or ./${demo}`);
 }

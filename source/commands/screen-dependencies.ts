@@ -15,7 +15,6 @@ export type ScreenDependenciesOptions = {
   readonly flags: Flags;
   readonly env: NodeJS.ProcessEnv;
   readonly program: readonly string[];
-  /** The paws-top version. */
   readonly version: string;
   readonly monitor: Monitor;
   /** Faults that an earlier run left behind. */
@@ -35,9 +34,16 @@ export type ScreenDependencies = {
 export async function createScreenDependencies(options: ScreenDependenciesOptions): Promise<ScreenDependencies> {
   const { flags, env, monitor, version } = options;
   (await import('../base/warnings.ts')).redirectWarnings((text) =>
-    monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'warning', text }),
+    monitor.tell({
+      at: Date.now(),
+      source: 'paws-top',
+      subject: null,
+      level: 'warning',
+      code: 'monitor.warning',
+      text,
+    }),
   );
-  const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
+  const project = () => projectNameOf(options);
   const drills = flags.readOnly ? null : await createScreenDrills(options);
   let logs: LogPipeline | null = null;
   const recording = createScreenRecording({ env, store: monitor.store, project, version, now: Date.now });
@@ -69,6 +75,22 @@ export async function createScreenDependencies(options: ScreenDependenciesOption
   };
 }
 
+/** Returns '' while no stack has been found. */
+const projectNameOf = ({ flags, monitor }: ScreenDependenciesOptions): string =>
+  flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
+
+/** Returns the options that select the stack for drills and actions. */
+function stackOptionsOf(options: ScreenDependenciesOptions) {
+  const { flags, env, program } = options;
+  const project = projectNameOf(options);
+  const openWatch = async () => {
+    const watch = await options.openWatch({ ...flags, project });
+    await watch.refresh();
+    return watch;
+  };
+  return { host: flags.host ?? null, env, project, cluster: flags.cluster ?? null, program, openWatch };
+}
+
 /** Time allowed for rendering the first data, in ms. */
 const firstRenderMs = 500;
 
@@ -83,16 +105,9 @@ function schedulePastEventsLoad({ flags, env, monitor }: ScreenDependenciesOptio
   });
 }
 
-async function createScreenDrills({
-  flags,
-  env,
-  program,
-  monitor,
-  left,
-  openWatch,
-}: ScreenDependenciesOptions): Promise<Drills> {
+async function createScreenDrills(options: ScreenDependenciesOptions): Promise<Drills> {
+  const { flags, env, monitor, left } = options;
   const { createDrills } = await import('../drills/drills.ts');
-  const stack = () => monitor.store.get()?.snapshot.stack ?? '';
   return createDrills({
     left,
     perSecond: flags.rate,
@@ -101,35 +116,23 @@ async function createScreenDrills({
         import('./drill/drill-context.ts'),
         import('./drill/drill-dependencies.ts'),
       ]);
-      const projectFlags = { ...flags, project: flags.project ?? stack() };
-      const opened = async () => {
-        const watch = await openWatch(projectFlags);
-        await watch.refresh();
-        return watch;
-      };
-      const context = await openDrillContext({
-        host: flags.host ?? null,
-        env,
-        project: projectFlags.project,
-        cluster: flags.cluster ?? null,
-        seen: () => monitor.store.get(),
-        openWatch: opened,
-        program,
-      });
-      return createScreenDrillDependencies({
-        drilling: context.drilling,
-        apps: context.apps,
-        env,
-        project: projectFlags.project,
-      });
+      const stack = stackOptionsOf(options);
+      const { drilling, apps } = await openDrillContext({ ...stack, seen: () => monitor.store.get() });
+      return createScreenDrillDependencies({ drilling, apps, env, project: stack.project });
     },
   });
 }
 
+const actionCodes = {
+  warning: 'action.started',
+  info: 'action.progress',
+  good: 'action.succeeded',
+  bad: 'action.failed',
+} as const;
+
 async function createScreenActions(options: ScreenDependenciesOptions, drills: Drills): Promise<ActionController> {
   const { createActions } = await import('../actions/actions.ts');
-  const { flags, env, program, monitor, openWatch } = options;
-  const project = () => flags.project ?? monitor.store.get()?.snapshot.stack ?? '';
+  const { flags, monitor } = options;
   let table: readonly Action[] = [];
   // Load the action catalogue after the first data arrives; until then there is nothing to act on.
   const unsubscribe = monitor.store.subscribe(() => {
@@ -145,33 +148,30 @@ async function createScreenActions(options: ScreenDependenciesOptions, drills: D
       const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
       // An action's first event is a warning. Mark it as the cause of the container events that follow.
       const mark = level === 'warning' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
-      monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...mark });
+      monitor.tell({
+        at: Date.now(),
+        source: 'paws-top',
+        system,
+        subject,
+        level,
+        code: actionCodes[level],
+        text,
+        ...mark,
+      });
     },
     async open() {
       const { openActionDependencies } = await import('./action-dependencies.ts');
-      const projectFlags = { ...flags, project: project() };
-      return openActionDependencies({
-        host: flags.host ?? null,
-        env,
-        project: projectFlags.project,
-        cluster: flags.cluster ?? null,
-        composeFile: flags.composeFile ?? null,
-        program,
-        openWatch: async () => {
-          const watch = await openWatch(projectFlags);
-          await watch.refresh();
-          return watch;
-        },
-      });
+      return openActionDependencies({ ...stackOptionsOf(options), composeFile: flags.composeFile ?? null });
     },
-    async more(means) {
+    async more(dependencies) {
       const { profileActions } = await import('../actions/profile/actions.ts');
-      return profileActions((await means.compose()).project.file);
+      return profileActions((await dependencies.compose()).project.file);
     },
-    async obstacle(means) {
+    async obstacle(dependencies) {
       const drill = drills.progress.get();
-      if (drill !== null && drill.stage !== 'done') return `${drill.plan.drill.id} runs: wait until it has ended`;
-      return (await means.unsettled())[0] ?? null;
+      if (drill !== null && drill.stage !== 'done')
+        return `drill ${drill.plan.drill.id} is running: wait until it finishes`;
+      return (await dependencies.unsettled())[0] ?? null;
     },
   });
 }
@@ -186,24 +186,23 @@ async function createScreenConsoles(
     import('../actions/connections.ts'),
     import('../sessions/sessions.ts'),
   ]);
-  const seen = () => monitor.store.get();
+  const latest = () => monitor.store.get();
   const open = once(async () => {
     const { openConsoleDependencies } = await import('./console-dependencies.ts');
-    const project = () => (flags.project ?? seen()?.snapshot.stack) || null;
-    return openConsoleDependencies({ host: flags.host ?? null, env, project });
+    return openConsoleDependencies({ host: flags.host ?? null, env, project: () => projectNameOf(options) || null });
   });
   return {
     consoles: flags.readOnly ? null : createConsoles(open),
     connections: createConnections({
       survey: async () => (await open()).survey(),
-      report: () => seen()?.report ?? null,
+      report: () => latest()?.report ?? null,
     }),
     sessions: createSessions({
-      report: () => seen()?.report ?? null,
+      report: () => latest()?.report ?? null,
       survey: async () => {
         const { engine, survey } = await open();
         const { access, containers } = await survey();
-        const snapshot = seen()?.snapshot;
+        const snapshot = latest()?.snapshot;
         // With --cluster, only some of the members are monitored.
         const isWatched = ({ member: { system, name } }: Access): boolean =>
           snapshot?.[system]?.some((member) => member.name === name) === true;
@@ -230,12 +229,8 @@ async function createScreenDoctor({ flags, env, monitor }: ScreenDependenciesOpt
   const { createDoctor } = await import('../doctor/doctor.ts');
   return createDoctor(async () => {
     const { runDoctorChecks } = await import('./doctor/run-checks.ts');
-    const seen = monitor.store.get();
-    return runDoctorChecks({
-      flags,
-      env,
-      project: (flags.project ?? seen?.snapshot.stack) || null,
-      seen: async () => seen,
-    });
+    const state = monitor.store.get();
+    const project = (flags.project ?? state?.snapshot.stack) || null;
+    return runDoctorChecks({ flags, env, project, seen: async () => state });
   });
 }

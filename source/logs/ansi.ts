@@ -10,7 +10,7 @@ const nextSpecial = new RegExp(special, 'g');
 /**
  * Splits a line into non-empty spans, removing complete and truncated escape sequences: CSI, OSC (titles, links), DCS,
  * SOS, PM, APC, their 8-bit forms, and two-character escapes. With `keep`, spans retain colours, bold, faint, italic,
- * underline and inverse, but never blink or conceal. Runs in linear time and stops after `most` code units of text.
+ * underline and inverse, but never blink or conceal. Runs in linear time and stops after `maxLength` code units of text.
  * Other control characters are kept; see sanitize.ts.
  */
 export function parseAnsiSpans(text: string, keep: boolean, maxLength = Number.POSITIVE_INFINITY): readonly AnsiSpan[] {
@@ -37,7 +37,6 @@ export function parseAnsiSpans(text: string, keep: boolean, maxLength = Number.P
   return pieces;
 }
 
-/** Removes all escape sequences from a line. */
 export function stripEscapeSequences(text: string): string {
   if (!special.test(text)) return text;
   return parseAnsiSpans(text, false)

@@ -12,7 +12,7 @@ export type LogColumns = Omit<SharedLines, 'chunks'> & {
   /** 1 if the line continues the multi-line entry of the previous line. */
   readonly continues: Uint8Array;
   readonly cut: Float64Array;
-  /** Cached log level. 0: not computed yet; 1: no level; 2 or more: index into `levels`, plus 2. */
+  /** Cached log level. 0: not computed yet; 1: no level; 2 or more: index into `logLevels`, plus 2. */
   readonly level: Uint8Array;
 };
 

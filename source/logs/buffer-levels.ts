@@ -15,7 +15,7 @@ export type BufferLevels = {
   oldest(slot: number): void;
 };
 
-/** `own` parses a slot's level from its text (valid until the next add). A continuation line inherits its entry's level. */
+/** `parseOwnLevel` parses a slot's level from its text. A continuation line inherits its entry's level. */
 export function createBufferLevels(
   { level, continues, entryMs, entryNs, source }: LogColumns,
   order: SlotOrder,

@@ -46,7 +46,7 @@ export function createLogBuffer(
   let waiting = 0;
   let waitingBytes = 0;
   let arrived = 0;
-  /** The seq of the last line reported by `settle`. `placed` counts the lines that were merged automatically since then. */
+  /** The seq of the last line that `settle` returned, and the number of lines merged automatically since then. */
   let lastReportedSeq = 0;
   let autoMergedCount = 0;
   let added = 0;
@@ -87,9 +87,7 @@ export function createLogBuffer(
     pending[waiting] = slot;
     waiting += 1;
     waitingBytes += text.length;
-    if (waiting === batch.lines || waitingBytes >= batch.bytes) {
-      autoMergedCount += mergePending().length;
-    }
+    if (waiting === batch.lines || waitingBytes >= batch.bytes) autoMergedCount += mergePending().length;
   };
 
   /** Evicts the oldest lines, merged or pending, before the merge to save moves. Returns how many pending lines it evicted. */

@@ -1,6 +1,6 @@
 import { at, type LogColumns } from './buffer-columns.ts';
 
-/** Also the maximum text length. Many times the longest streamed line, so that long lines waste little of a chunk. */
+/** The chunk size, which also limits a text's length. It is many times the longest line, so little space is wasted. */
 export const chunkBytes = 1024 * 1024;
 
 /** Number of surplus chunks allowed before compaction, and of chunks of new text required before the next one. */
@@ -16,7 +16,6 @@ export type TextChunks = {
   free(slot: number): void;
   bytes(slot: number): Buffer;
   text(slot: number): string;
-  /** Frees all slots. */
   clear(): void;
 };
 

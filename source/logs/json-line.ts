@@ -1,4 +1,4 @@
-import type { LineKind, LogLevel, LogSource, LogTimestamp } from './types.ts';
+import type { LogLevel, LogLine, LogSource, LogTimestamp } from './types.ts';
 
 /** A log line in the JSON Lines format of `paws-top logs --json` and of saved files. */
 export type JsonLogLine = {
@@ -20,13 +20,7 @@ export type JsonLogLine = {
 const streams = { out: 'stdout', err: 'stderr', note: 'note' } as const;
 
 export function toJsonLogLine(
-  line: {
-    readonly at: LogTimestamp;
-    readonly kind: LineKind;
-    readonly level: LogLevel | null;
-    readonly text: string;
-    readonly cut: number;
-  },
+  line: Pick<LogLine, 'at' | 'kind' | 'cut'> & Pick<JsonLogLine, 'level' | 'text'>,
   source: LogSource | null,
 ): JsonLogLine {
   return {

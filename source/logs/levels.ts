@@ -1,35 +1,18 @@
 import { forEachJsonPair, jsonValueText } from './scan-json.ts';
-import type { LogLevel } from './types.ts';
+import { type LogLevel, logLevels } from './types.ts';
 
 /** Lowercase level names used by known systems and libraries. PostgreSQL's LOG needs no action, so it maps to info. */
-const levelsByName = new Map<string, LogLevel>([
-  ...(['trace', 'trc', 'verbose', 'silly', 'finest', 'finer', 'fine', 'debug', 'dbug', 'dbg'] as const).map(
-    toLevelEntry('debug'),
-  ),
-  ...(['debug1', 'debug2', 'debug3', 'debug4', 'debug5'] as const).map(toLevelEntry('debug')),
-  ...(['info', 'inf', 'information', 'informational', 'log', 'http'] as const).map(toLevelEntry('info')),
-  ...(['notice', 'success'] as const).map(toLevelEntry('notice')),
-  ...(['warn', 'warning', 'wrn'] as const).map(toLevelEntry('warning')),
-  ...(['error', 'err', 'eror', 'severe'] as const).map(toLevelEntry('error')),
-  ...(['fatal', 'ftl', 'panic', 'dpanic', 'crit', 'critical', 'alert', 'emerg', 'emergency'] as const).map(
-    toLevelEntry('fatal'),
-  ),
-]);
-function toLevelEntry(level: LogLevel): (word: string) => [string, LogLevel] {
-  return (word) => [word, level];
-}
-const redisMarks = new Map<string, LogLevel>([
-  ['.', 'debug'],
-  ['-', 'info'],
-  ['*', 'notice'],
-  ['#', 'warning'],
-]);
-const klogLetters = new Map<string, LogLevel>([
-  ['I', 'info'],
-  ['W', 'warning'],
-  ['E', 'error'],
-  ['F', 'fatal'],
-]);
+const namesByLevel: Readonly<Record<LogLevel, string>> = {
+  debug: 'trace trc verbose silly finest finer fine debug dbug dbg debug1 debug2 debug3 debug4 debug5',
+  info: 'info inf information informational log http',
+  notice: 'notice success',
+  warning: 'warn warning wrn',
+  error: 'error err eror severe',
+  fatal: 'fatal ftl panic dpanic crit critical alert emerg emergency',
+};
+const levelsByName = new Map(logLevels.flatMap((level) => namesByLevel[level].split(' ').map((name) => [name, level])));
+const redisMarks: Readonly<Record<string, LogLevel>> = { '.': 'debug', '-': 'info', '*': 'notice', '#': 'warning' };
+const klogLetters: Readonly<Record<string, LogLevel>> = { I: 'info', W: 'warning', E: 'error', F: 'fatal' };
 /** JSON keys that hold a log level. */
 export const levelKeys: ReadonlySet<string> = new Set(
   'level severity lvl levelname loglevel log_level log.level Level Severity @level @l'.split(' '),
@@ -68,12 +51,12 @@ export function parseLogLevel(text: string): LogLevel | null {
 
 function levelOfText(head: string): LogLevel | null {
   const redis = redisHead.exec(head);
-  if (redis !== null) return redisMarks.get(redis[1] ?? '') ?? null;
+  if (redis !== null) return redisMarks[redis[1] ?? ''] ?? null;
   const postgres = postgresHead.exec(head);
   if (postgres !== null) return levelOfName(postgres[1]);
   if (postgresDetail.test(head)) return null;
   const klog = klogHead.exec(head);
-  if (klog !== null) return klogLetters.get(klog[1] ?? '') ?? null;
+  if (klog !== null) return klogLetters[klog[1] ?? ''] ?? null;
   const pair = logfmt.exec(head);
   if (pair !== null) return levelOfName(pair[1]);
   const word =

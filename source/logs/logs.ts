@@ -1,8 +1,7 @@
-import type { Engine } from '../engine/types.ts';
 import { createLogBuffer, defaultLogBufferBounds } from './buffer.ts';
 import { createLogFinder } from './finder/finder.ts';
 import { isBefore } from './follow/follow-bookmark.ts';
-import { createStackLogFollower } from './follow/following.ts';
+import { createStackLogFollower, type StackLogFollowerOptions } from './follow/following.ts';
 import type { LogBufferBounds, LogLine, LogPipeline, LogSink, LogTimestamp, StackLogFollower } from './types.ts';
 
 /** Minimum interval between notifications to subscribers. */
@@ -10,29 +9,15 @@ const notifyIntervalMs = 100;
 /** Time slice for computing log levels, and thus the longest that this can delay a key press. */
 const levelSliceMs = 3;
 
-export type LogPipelineOptions = {
-  /** Connects to the engine. Called once services are selected, and again whenever the connection is lost. */
-  readonly connect: () => Promise<Engine>;
-  /** Returns the project name for discovery; null selects the stack with the most members. Called on every source lookup. */
-  readonly project: () => string | null;
+export type LogPipelineOptions = Pick<StackLogFollowerOptions, 'connect' | 'project' | 'now' | 'after'> & {
   readonly bounds?: LogBufferBounds;
-  /** Returns the current time in epoch ms. */
-  readonly now: () => number;
-  /** Schedules `run` after `ms` and returns a function that cancels it. */
-  readonly after: (ms: number, run: () => void) => () => void;
   /** Creates the source of log lines. Default: the engine's containers. */
   readonly follow?: (sink: LogSink) => StackLogFollower;
 };
 
 /** Combines log streams, buffer and search. The engine connection and the search worker are created only when needed. */
-export function createLogPipeline({
-  connect,
-  project,
-  bounds = defaultLogBufferBounds,
-  now,
-  after,
-  follow,
-}: LogPipelineOptions): LogPipeline {
+export function createLogPipeline(options: LogPipelineOptions): LogPipeline {
+  const { connect, project, bounds = defaultLogBufferBounds, now, after, follow } = options;
   const buffer = createLogBuffer(bounds);
   const finder = createLogFinder(buffer);
   const listeners = new Set<() => void>();
@@ -96,7 +81,7 @@ export function createLogPipeline({
     following,
     mark(text) {
       // The engine's clock may be ahead of ours, but a marker must sort after all existing lines.
-      const here = momentOf(now());
+      const here = timestampOf(now());
       const at = isBefore(newest, here) ? here : next(newest);
       add({ source: -1, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     },
@@ -119,7 +104,7 @@ export function createLogPipeline({
   };
 }
 
-function momentOf(epochMs: number): LogTimestamp {
+function timestampOf(epochMs: number): LogTimestamp {
   const ms = Math.floor(epochMs);
   return { ms, ns: Math.floor((epochMs - ms) * 1_000_000) };
 }

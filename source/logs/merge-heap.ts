@@ -3,7 +3,6 @@ export type Heap<T> = {
   /** The first item is the top of the heap; the rest are in no particular order. */
   readonly items: readonly T[];
   push(item: T): void;
-  /** Removes the top item. */
   pop(): void;
   /** Restores the heap after `item` has changed to sort earlier. */
   risen(item: T): void;
@@ -39,9 +38,9 @@ export function createHeap<T>(before: (a: T, b: T) => boolean): Heap<T> {
   }
 
   function swap(a: number, b: number): void {
-    const kept = items[a] as T;
+    const first = items[a] as T;
     items[a] = items[b] as T;
-    items[b] = kept;
+    items[b] = first;
   }
 
   return {

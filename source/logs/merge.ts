@@ -24,7 +24,6 @@ export type LogMergeInput = {
   readonly add: LogSink;
   /** Signals that the source's history is complete and only live lines follow, so other sources stop waiting for it. */
   caughtUp(): void;
-  /** Signals that the source will send no more lines. */
   end(): void;
 };
 
@@ -32,9 +31,8 @@ export type LogMergeOptions = {
   /** Receives the next line. Return false for backpressure, and call `flow` to resume. */
   readonly out: (line: QueuedLogLine) => boolean;
   /**
-   * The reordering window for live lines: each waits this long after arrival for earlier lines from other sources.
-   * While any source is still reading history, a line instead waits until all such sources have reached it, which is
-   * exact.
+   * How long a live line waits for earlier lines from other sources. While any source is still reading history, a line
+   * instead waits until all such sources have reached it, which gives the exact order.
    */
   readonly windowMs: number;
   /** Total bytes buffered for all sources before the ones that are ahead are paused. Default: 32 MiB. */
@@ -50,7 +48,6 @@ export type LogMerge = {
   flow(): void;
   /** Emits all queued lines, oldest first, until `out` signals backpressure. */
   flush(): void;
-  /** Number of queued lines. */
   readonly size: number;
 };
 

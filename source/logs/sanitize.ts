@@ -73,7 +73,7 @@ function expandTabs(text: string, column: number): string {
 
 /**
  * Splits a line into sanitized pieces without escape sequences, ready for display. Tab stops count from the start of
- * the line. At most `most` UTF-16 code units are processed, and a trailing `\r` is dropped.
+ * the line. At most `maxLength` UTF-16 code units are processed, and a trailing `\r` is dropped.
  */
 export function toSanitizedPieces(line: string, keepColours: boolean, maxLength = 4096): readonly AnsiSpan[] {
   const text = line.endsWith('\r') ? line.slice(0, -1) : line;

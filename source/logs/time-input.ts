@@ -3,9 +3,8 @@ import type { LogTimestamp } from './types.ts';
 const units = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
 /**
- * Parses a time typed at a prompt or given to `--since`: `10m` or `-1h30m` before `now` (epoch ms), a local time
- * `21:04` or `21:04:11` within the last 24 hours, or an ISO time (local if it has no zone). Returns null for anything
- * else.
+ * Parses a time typed at a prompt or given to `--since`: `10m` or `-1h30m` before `now` (epoch ms), a local time such
+ * as `21:04:11` within the last 24 hours, or an ISO time (local if it has no zone). Returns null for anything else.
  */
 export function parseTimeInput(typed: string, now: number): LogTimestamp | null {
   const text = typed.trim();

@@ -15,7 +15,6 @@ export type LineKind = (typeof lineKinds)[number];
 export type LogSource = {
   /** Sequential from 0. Lines refer to their source by this index. */
   readonly index: number;
-  /** The container name. */
   readonly container: string;
   /** The Compose service name, or the container name if there is none. */
   readonly service: string;
@@ -23,7 +22,6 @@ export type LogSource = {
   readonly replica?: string;
 };
 
-/** A log line as read from a stream. */
 export type LogLine = {
   /** The index of the line's source; -1 for a marker, which has no source. */
   readonly source: number;
@@ -113,7 +111,7 @@ export type LogSearchState = {
   readonly total: number;
   /** True once all lines that were buffered when the search began have been tested. Newer lines lag only briefly. */
   readonly caughtUp: boolean;
-  /** Why the search failed and has no matches, e.g. `not a regular expression (…)` or `takes too long on a line`. */
+  /** Why the search failed and has no matches, e.g. `invalid regular expression (…)`. */
   readonly trouble: string | null;
 };
 
@@ -121,7 +119,6 @@ export type LogFinder = {
   /** Starts a new search; null ends the search. An all-lowercase pattern is case-insensitive. */
   search(pattern: string | null): void;
   readonly state: LogSearchState | null;
-  /** Whether a buffered line is known to match. */
   matches(slot: number): boolean;
   /** Queues new lines, as returned by `LogBuffer.settle`, for the current search. */
   test(slots: Int32Array): void;

@@ -13,11 +13,8 @@ export async function backfillLastHour(
   if (view === null || first === undefined) return;
   const engine = await connectEngine({ host, env });
   try {
-    const until = first.at;
-    const { told, reports } = await readBacklog(
-      { engine, env, snapshot: view.snapshot },
-      { since: until - defaultLookbackMs, until },
-    );
+    const range = { since: first.at - defaultLookbackMs, until: first.at };
+    const { told, reports } = await readBacklog({ engine, env, snapshot: view.snapshot }, range);
     monitor.recall(told, (events) => incidentsFromDrills(reports, events));
   } finally {
     engine.close();

@@ -13,7 +13,6 @@ export type Backlog = {
   readonly reports: readonly DrillReport[];
 };
 
-/** How far back to load events by default. */
 export const defaultLookbackMs = 3_600_000;
 
 /**
@@ -27,20 +26,17 @@ export async function readBacklog(
   if (snapshot.stack === '') return { told: [], reports: [] };
   const { ms: aheadMs } = await engine.skew();
   const ids = snapshot.containers.map(({ id }) => id).filter((id) => id !== '');
+  const journal = openJournal({ env, project: snapshot.stack });
   const [engineEvents, inspected, reports, faults] = await Promise.all([
     engine.happened(range.since + aheadMs, range.until + aheadMs),
     Promise.all(ids.map((id) => engine.inspect(id).catch(() => null))), // one hung container must not hide the others
     readReportsSince(env, snapshot.stack, range.since),
-    openJournal({ env, project: snapshot.stack })
-      .list()
-      .then(
-        ({ entries }) => entries.filter((entry) => isOnEngine(env, entry, engine.address)),
-        () => [],
-      ),
+    journal.list().then(
+      ({ entries }) => entries.filter((entry) => isOnEngine(env, entry, engine.address)),
+      () => [],
+    ),
   ]);
-  const found = inspected.filter((details) => details !== null);
-  return {
-    told: reconstructPastEvents({ snapshot, engine: engineEvents, boxes: found, reports, faults, aheadMs }, range),
-    reports,
-  };
+  const boxes = inspected.filter((details) => details !== null);
+  const told = reconstructPastEvents({ snapshot, engine: engineEvents, boxes, reports, faults, aheadMs }, range);
+  return { told, reports };
 }

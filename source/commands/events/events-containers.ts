@@ -6,18 +6,15 @@ import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
 import { describeExitCode, engineEventToDifference } from '../../stack/container-differences.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
+import type { EventHistorySources } from './events-history.ts';
 
 /** The fields of an inspected container that show when it last started and exited. */
 export type ContainerRunTimes = Pick<ContainerDetails, 'container' | 'endedBefore'>;
 
-type ContainerHistorySources = {
-  readonly snapshot: Snapshot;
-  readonly engine: readonly EngineEvent[];
-  readonly boxes: readonly ContainerRunTimes[];
-};
 /** The drill that caused an event, and its fault kind, such as `kill`. */
 type Initiator = { readonly by: string; readonly fault: string };
-type LevelAndText = readonly [EventInput['level'], string];
+/** An event's level, code and text. The text does not include the container's name. */
+type Description = Pick<EventInput, 'level' | 'code' | 'text'>;
 
 /** The past participle for each fault kind that has one. */
 export const faultParticiples: Readonly<Record<string, string | undefined>> = {
@@ -31,10 +28,10 @@ const sameEventMs = 1_000;
 
 /**
  * Reconstructs past container events, worded as in the live timeline. Uses the engine's event log, and each container's
- * last exit and start time where the log does not reach back. `who` finds the responsible drill. Pure.
+ * last exit and start time where the log does not reach back. `initiatorOf` finds the responsible drill.
  */
 export function pastContainerEvents(
-  { snapshot, engine, boxes }: ContainerHistorySources,
+  { snapshot, engine, boxes }: Pick<EventHistorySources, 'snapshot' | 'engine' | 'boxes'>,
   initiatorOf: (label: string, at: number) => Initiator | null,
 ): readonly EventInput[] {
   const ofStack = engine.flatMap((event) => {
@@ -63,34 +60,36 @@ export function pastContainerEvents(
       return same && other.attributes.name === event.attributes.name && near(other.at, event.at);
     });
   const logged = own.flatMap(({ event, label, known }, index) => {
-    const isNetworkEvent = event.action.startsWith('network-');
-    const words =
-      isNetworkEvent && (isSideEffect(event) || isDuplicate(event, index))
-        ? null
-        : describeEngineEvent(event, label, known);
-    return words === null ? [] : [toEventInput(label, event.at, words, initiatorOf(label, event.at)?.by ?? null)];
+    const { action, at } = event;
+    if (action.startsWith('network-') && (isSideEffect(event) || isDuplicate(event, index))) return [];
+    const description = describeEngineEvent(event, label, known);
+    if (description === null) return [];
+    const by = action.startsWith('health_status') ? undefined : initiatorOf(label, at)?.by;
+    const isExit = !/^(start|unpause|health_status: healthy)$/.test(action);
+    return [{ isExit, event: toEventInput(label, at, description, by) }];
   });
   const unlogged = boxes.flatMap(({ container, endedBefore }) => {
     const label = containerLabelOf(snapshot.containers.find(({ id }) => id === container.id) ?? container);
-    const transitions = lastTransitions(container, endedBefore ?? null);
-    return transitions
-      .filter(({ at, ends }) => !logged.some((one) => one.subject === label && near(one.at, at) && isEnd(one) === ends))
-      .map(({ at, words }) => {
-        const initiator = initiatorOf(label, at);
-        const [level, text] = words;
-        const known = text === 'ended' ? (faultParticiples[initiator?.fault ?? ''] ?? text) : text;
-        return toEventInput(label, at, [level, known], initiator?.by ?? null);
-      });
+    const unlessLogged = (at: number | null, isExit: boolean, describe: (fault: string) => Description) => {
+      if (at === null) return [];
+      if (logged.some((one) => one.event.subject === label && near(one.event.at, at) && one.isExit === isExit))
+        return [];
+      const initiator = initiatorOf(label, at);
+      return [toEventInput(label, at, describe(initiator?.fault ?? ''), initiator?.by)];
+    };
+    // The exit code is lost once the container has restarted.
+    const { startedAt, finishedAt = null, exitCode } = container;
+    const exit = finishedAt === null ? describeEarlierExit : () => describeExit(exitCode);
+    return [...unlessLogged(finishedAt ?? endedBefore ?? null, true, exit), ...unlessLogged(startedAt, false, started)];
   });
-  return [...logged, ...unlogged];
+  return [...logged.map(({ event }) => event), ...unlogged];
 }
 
 const near = (a: number, b: number): boolean => Math.abs(a - b) <= sameEventMs;
-const isEnd = ({ text }: EventInput): boolean => !/ (started|resumed|healthy)$/.test(text);
 
-function toEventInput(label: string, at: number, [level, text]: LevelAndText, by: string | null): EventInput {
-  const logged = { at, source: 'docker', subject: label, level, text: `${label} ${text}` } as const;
-  return by === null || /^(un)?healthy$/.test(text) ? logged : { ...logged, by };
+function toEventInput(label: string, at: number, description: Description, by: string | undefined): EventInput {
+  const text = `${label} ${description.text}`;
+  return { at, source: 'docker', subject: label, ...description, text, ...(by === undefined ? {} : { by }) };
 }
 
 type KnownContainer = Snapshot['containers'][number] | undefined;
@@ -98,32 +97,32 @@ type KnownContainer = Snapshot['containers'][number] | undefined;
 const knownAs = ({ containerId, name }: EngineEvent, { containers }: Snapshot): KnownContainer =>
   containers.find((one) => one.id === containerId) ?? containers.find((one) => one.name === name);
 
-/** Identifies the since removed container of an event; null if it did not belong to this stack. */
+/** Identifies an event's container that has since been removed; null if it did not belong to this stack. */
 function removedContainer(
   { containerId, name, project, attributes }: EngineEvent,
   stack: Snapshot['stack'],
 ): Parameters<typeof containerLabelOf>[0] | null {
   if (project === null || project !== stack || isOneOff(attributes)) return null;
-  return {
-    service:
-      attributes['com.docker.swarm.service.name']?.replace(`${attributes['com.docker.stack.namespace']}_`, '') ??
-      attributes['com.docker.compose.service'] ??
-      null,
-    name,
-    id: containerId,
-  };
+  const inSwarm = attributes['com.docker.swarm.service.name']?.replace(
+    `${attributes['com.docker.stack.namespace']}_`,
+    '',
+  );
+  return { service: inSwarm ?? attributes['com.docker.compose.service'] ?? null, name, id: containerId };
 }
 
-/** Returns the level and text of the live event for a running container, and also handles `destroy` events. */
-function describeEngineEvent(event: EngineEvent, label: string, known: KnownContainer): LevelAndText | null {
-  if (event.action === 'destroy') return ['info', 'removed'];
+/** Describes an engine event as the live timeline would for a running container, and also handles `destroy`. */
+function describeEngineEvent(event: EngineEvent, label: string, known: KnownContainer): Description | null {
+  if (event.action === 'destroy') return { level: 'info', code: 'container.removed', text: 'removed' };
   const { project = null, network } = known ?? {};
-  const made = { id: event.containerId, name: withoutHost(event.name), service: label, project };
-  const moment = engineEventToDifference(
-    { ...runningDefaults, ...made, ...(network === undefined ? {} : { network }) },
-    event,
-  );
-  return moment === null ? null : [moment.level, moment.text.slice(label.length + 1)];
+  const container = {
+    ...runningDefaults,
+    id: event.containerId,
+    name: withoutHost(event.name),
+    service: label,
+    project,
+  };
+  const live = engineEventToDifference(network === undefined ? container : { ...container, network }, event);
+  return live && { level: live.level, code: live.code ?? 'container.changed', text: live.text.slice(label.length + 1) };
 }
 const runningDefaults = {
   role: null,
@@ -134,27 +133,15 @@ const runningDefaults = {
   startedAt: null,
 } as const;
 
-const describeExit = (exitCode: number | null): LevelAndText => [
-  exitCode === 0 ? 'info' : 'bad',
-  describeExitCode(exitCode),
-];
+const started = (): Description => ({ level: 'good', code: 'container.started', text: 'started' });
 
-/** Returns the container's last exit and last start. The exit code is lost once the container has restarted. */
-function lastTransitions(
-  { startedAt, finishedAt = null, exitCode }: ContainerRunTimes['container'],
-  endedBefore: number | null,
-) {
-  const end = finishedAt ?? endedBefore;
-  return [
-    ...(end === null
-      ? []
-      : [
-          {
-            at: end,
-            ends: true,
-            words: finishedAt === null ? (['warning', 'ended'] as const) : describeExit(exitCode),
-          },
-        ]),
-    ...(startedAt === null ? [] : [{ at: startedAt, ends: false, words: ['good', 'started'] as const }]),
-  ];
+function describeExit(exitCode: number | null): Description {
+  const text = describeExitCode(exitCode);
+  return { level: exitCode === 0 ? 'info' : 'bad', code: `container.${text.split(' ', 1)[0]}`, text };
+}
+
+/** Describes an exit whose exit code is unknown, using the fault of the drill that caused it, if any. */
+function describeEarlierExit(fault: string): Description {
+  const text = faultParticiples[fault] ?? 'exited';
+  return { level: 'warning', code: `container.${text}`, text };
 }

@@ -10,23 +10,17 @@ import type { EventFormat } from './events-text.ts';
  */
 export function recordedLines(
   path: string,
-  {
-    since,
-    format,
-    say,
-  }: { readonly since: string | undefined; readonly format: EventFormat; readonly say: (line: string) => void },
+  options: { readonly since: string | undefined; readonly format: EventFormat; readonly say: (line: string) => void },
 ): readonly string[] {
+  const { since, format, say } = options;
   const recording = openRecording(recordingPath(path));
   try {
     for (const note of recording.notes) say(note);
     const end = recording.past.range?.to ?? Date.now();
     const from = since === undefined ? Number.NEGATIVE_INFINITY : parseSince(since, end).ms;
     const incidents = recording.incidents.filter(({ to }) => to === null || to >= from);
-    return formatTimelineLines(
-      recording.events.filter(({ at }) => at >= from),
-      incidents,
-      format,
-    );
+    const events = recording.events.filter(({ at }) => at >= from);
+    return formatTimelineLines(events, incidents, format);
   } finally {
     recording.close();
   }

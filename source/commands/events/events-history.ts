@@ -22,7 +22,7 @@ export type EventHistorySources = {
   readonly aheadMs: number;
 };
 
-/** Converts the sources to events between `since` and `until` (epoch ms), sorted by time. Pure. */
+/** Converts the sources to events between `since` and `until` (epoch ms), sorted by time. */
 export function reconstructPastEvents(
   sources: EventHistorySources,
   { since, until }: { readonly since: number; readonly until: number },
@@ -69,18 +69,16 @@ function pastDrillEvents(report: DrillReport, containers: readonly EventInput[])
   const { drill, target, fault, injectedAt, endedAt } = report;
   const by = byDrill(drill);
   const common = { source: 'paws-top', subject: sanitizeLine(target) || null, by } as const;
-  const brokenAt = injectedAt === null ? Number.NaN : Date.parse(injectedAt);
+  const faultAt = injectedAt === null ? Number.NaN : Date.parse(injectedAt);
   // A stopped container takes time to exit, and the engine reports it only then.
-  const reportedBy = (engineReportedFaults.has(fault) ? Date.parse(endedAt) : brokenAt) + toleranceMs;
+  const reportedBy = (engineReportedFaults.has(fault) ? Date.parse(endedAt) : faultAt) + toleranceMs;
   const isCovered = containers.some(
-    ({ by: doer, level, at }) => doer === by && level !== 'good' && at >= brokenAt - toleranceMs && at <= reportedBy,
+    ({ by: cause, level, at }) => cause === by && level !== 'good' && at >= faultAt - toleranceMs && at <= reportedBy,
   );
-  return [
-    ...(Number.isNaN(brokenAt) || isCovered
-      ? []
-      : [{ ...common, at: brokenAt, level: 'warning' as const, text: injectedFaultText(report) }]),
-    { ...drillOutcomeEvent(report), by },
-  ];
+  const outcome = { ...drillOutcomeEvent(report), by };
+  if (Number.isNaN(faultAt) || isCovered) return [outcome];
+  const text = injectedFaultText(report);
+  return [{ ...common, at: faultAt, level: 'warning', code: 'drill.fault-injected', text }, outcome];
 }
 
 /** An entry that only cleans up a ledger is not a fault. */
@@ -92,5 +90,6 @@ const unhealedFaultEvent = (entry: JournalEntry): EventInput => ({
   by: describeInitiator(entry),
   subject: null,
   level: 'warning',
-  text: sanitizeLine(`${entry.what}, not undone yet`),
+  code: 'drill.fault-unhealed',
+  text: sanitizeLine(`${entry.what} (not undone yet)`),
 });

@@ -9,7 +9,7 @@ const toleranceMs = 1_000;
 
 /**
  * Returns the incidents that drills caused and measured, sorted by end time, each linked to its `events`. A drill
- * yields no incident if its system never regained redundancy or stayed healthy throughout. Pure.
+ * yields no incident if its system never regained redundancy or stayed healthy throughout.
  */
 export function incidentsFromDrills(
   reports: readonly DrillReport[],
@@ -23,12 +23,8 @@ export function incidentsFromDrills(
       return systems.flatMap(({ system, phases, outageMs }): Incident[] => {
         if (phases.redundantMs === null || phases.redundantMs <= 0) return [];
         const to = from + phases.redundantMs;
-        const own = events.filter(
-          (event) =>
-            event.at >= from - toleranceMs &&
-            event.at <= to + toleranceMs &&
-            (event.by === by || event.source === system),
-        );
+        const during = events.filter(({ at }) => at >= from - toleranceMs && at <= to + toleranceMs);
+        const own = during.filter((event) => event.by === by || event.source === system);
         const [first] = own;
         if (first === undefined) return [];
         return [

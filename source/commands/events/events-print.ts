@@ -24,12 +24,8 @@ export type PrintEventsOptions = {
  * Prints the past events and resolves with the number of lines. It does not wait for them to be flushed, because the
  * reader may be slow or gone. @throws StackError if the events cannot be loaded
  */
-export async function printPastEvents({
-  monitor,
-  readBacklog,
-  format,
-  output,
-}: Omit<PrintEventsOptions, 'ended'>): Promise<number> {
+export async function printPastEvents(options: Omit<PrintEventsOptions, 'ended'>): Promise<number> {
+  const { monitor, readBacklog, format, output } = options;
   await monitor.refresh();
   const { snapshot } = viewOf(monitor);
   requireValidFiles(snapshot);
@@ -45,13 +41,13 @@ export async function followEvents(
   options: PrintEventsOptions & { readonly say: (error: unknown) => void },
 ): Promise<void> {
   const { monitor, readBacklog, format, output, ended, say } = options;
-  const over = whenAborted(ended);
+  const aborted = whenAborted(ended);
   monitor.start();
-  const begun = await Promise.race([firstEvent(monitor), over]);
-  if (begun === undefined) return;
+  const start = await Promise.race([firstEvent(monitor), aborted]);
+  if (start === undefined) return;
   requireValidFiles(viewOf(monitor).snapshot);
   try {
-    const backlog = await Promise.race([readBacklog(viewOf(monitor).snapshot, begun.at), over]);
+    const backlog = await Promise.race([readBacklog(viewOf(monitor).snapshot, start.at), aborted]);
     if (backlog === undefined) return;
     monitor.recall(backlog.told, (events) => incidentsFromDrills(backlog.reports, events));
   } catch (error) {
@@ -61,17 +57,16 @@ export async function followEvents(
   let wake = Promise.withResolvers<void>();
   const formatNew = createIncrementalFormatter(format);
   const onChange = (): void => {
-    const fresh = formatNew(viewOf(monitor));
-    pending.push(...fresh);
+    pending.push(...formatNew(viewOf(monitor)));
     if (pending.length > 0) wake.resolve();
   };
   const unsubscribe = monitor.store.subscribe(onChange);
   try {
     onChange();
     while (!ended.aborted) {
-      await Promise.race([wake.promise, over]);
+      await Promise.race([wake.promise, aborted]);
       wake = Promise.withResolvers();
-      await Promise.race([output.write(Buffer.from(pending.splice(0).join(''))), over, output.failed]);
+      await Promise.race([output.write(Buffer.from(pending.splice(0).join(''))), aborted, output.failed]);
     }
   } finally {
     unsubscribe();
@@ -88,12 +83,11 @@ function pastLines(monitor: Monitor, format: EventFormat): string[] {
 /** Resolves with the event that marks the start of monitoring; every later change produces an event. */
 function firstEvent({ store }: Monitor): Promise<StackEvent> {
   return new Promise((resolve) => {
-    const onChange = (): boolean => {
+    const onChange = (): void => {
       const first = store.get()?.events[0];
-      if (first === undefined) return false;
+      if (first === undefined) return;
       unsubscribe();
       resolve(first);
-      return true;
     };
     const unsubscribe = store.subscribe(onChange);
     onChange();
@@ -144,6 +138,6 @@ export function formatTimelineLines(
 
 function viewOf({ store }: Monitor) {
   const view = store.get();
-  if (view === null) throw new Error('a monitor that was asked has a view');
+  if (view === null) throw new Error('the monitor has no state after its first poll');
   return view;
 }

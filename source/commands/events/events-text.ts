@@ -17,9 +17,9 @@ const pastOf = (id: number): { readonly past?: true } => (id < 0 ? { past: true 
 
 /** JSON Lines format. Timestamps are ISO 8601 and durations are in ms. */
 export const eventsJson: EventFormat = {
-  event({ id, at, seenAt, source, by, subject, level, text, fact }) {
+  event({ id, at, seenAt, source, by, subject, level, code, text, fact }) {
     const times = { at: iso(at), seenAt: iso(seenAt) };
-    const fields = { schema: 1, id, ...times, source, by, subject, level, text };
+    const fields = { schema: 1, id, ...times, source, by, subject, level, code, text };
     return line({ ...fields, ...(fact === null ? {} : { fact }), ...pastOf(id) });
   },
   incident(incident) {
@@ -29,11 +29,8 @@ export const eventsJson: EventFormat = {
       phases: Object.fromEntries(Object.entries(phases).map(([name, ms]) => [name, rounded(ms)])),
     };
     const times = { from: iso(from), to: isoOrNull(to), outageSince: isoOrNull(outageSince) };
-    return line({
-      schema: 1,
-      incident: { ...rest, ...spans, ...times, text: formatIncident(incident) },
-      ...pastOf(incident.id),
-    });
+    const text = formatIncident(incident);
+    return line({ schema: 1, incident: { ...rest, ...spans, ...times, text }, ...pastOf(incident.id) });
   },
 };
 
@@ -42,7 +39,8 @@ const rounded = (ms: number | null): number | null => (ms === null ? null : Math
 const iso = (at: number): string => new Date(at).toISOString();
 const isoOrNull = (at: number | null): string | null => (at === null ? null : iso(at));
 
-const marks: Readonly<Record<StackEvent['level'], readonly [string, string, Colour]>> = {
+type Mark = readonly [unicode: string, ascii: string, Colour];
+const marks: Readonly<Record<StackEvent['level'], Mark>> = {
   good: ['●', '+', 'green'],
   info: ['·', '.', 'dim'],
   warning: ['▲', '!', 'yellow'],
@@ -55,12 +53,7 @@ const marks: Readonly<Record<StackEvent['level'], readonly [string, string, Colo
  */
 export function eventsText({ color, ascii = false }: Omit<TextOptions, 'width'>, now: number): EventFormat {
   let day = dayOf(now);
-  const formatLine = (
-    at: number,
-    [sign, plainSign, colour]: readonly [string, string, Colour],
-    origin: string,
-    text: string,
-  ) => {
+  const formatLine = (at: number, [sign, plainSign, colour]: Mark, origin: string, text: string) => {
     const own = dayOf(at);
     const date = own === day ? '' : `${paint(own, 'bold', color)}\n`;
     day = own;

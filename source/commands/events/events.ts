@@ -1,8 +1,9 @@
-import { StackError } from '../../base/errors.ts';
+import { toProblem } from '../../base/errors.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import { connectEngine } from '../../engine/connect.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
+import { conflictingFlags } from '../flags.ts';
 import { whenAborted } from '../logs/logs-choice.ts';
 import { parseSince } from '../logs/logs-flags.ts';
 import { openPipeOutput } from '../logs/logs-output.ts';
@@ -17,9 +18,8 @@ import { eventsJson, eventsText } from './events-text.ts';
 export async function events(dependencies: CommandDependencies): Promise<number> {
   const { flags, env, stdout, stderr } = dependencies;
   const follow = flags.follow === true;
-  if (flags.from !== undefined && follow) {
-    throw new StackError('usage', 'nothing comes after the end of a recording: leave out --follow, or --from');
-  }
+  if (flags.from !== undefined && follow)
+    throw conflictingFlags('cannot use --follow with --from: a recording gets no new events');
   const now = Date.now();
   const ended = dependencies.ended();
   const output = openPipeOutput(stdout.stream);
@@ -35,7 +35,7 @@ export async function events(dependencies: CommandDependencies): Promise<number>
     const { recordedLines } = await import('./events-from.ts');
     const lines = recordedLines(flags.from, { since: flags.since, format, say });
     void output.write(Buffer.from(lines.join('')));
-    if (lines.length === 0) await printEmptyNotice('nothing happened in that time of the recording');
+    if (lines.length === 0) await printEmptyNotice('the recording has no events in that time range');
     return await waitForFlush();
   }
   const engine = await Promise.race([connectEngine({ host: flags.host ?? null, env }), whenAborted(ended)]);
@@ -45,12 +45,8 @@ export async function events(dependencies: CommandDependencies): Promise<number>
   try {
     const printOptions = { monitor, readBacklog: read, format, output };
     if (follow) {
-      const over = AbortSignal.any([ended, output.closed]);
-      await followEvents({
-        ...printOptions,
-        ended: over,
-        say: (error) => say(`nothing is told of before: ${reason(error)}`),
-      });
+      const onError = (error: unknown) => say(`cannot load past events: ${toProblem(error).message}`);
+      await followEvents({ ...printOptions, ended: AbortSignal.any([ended, output.closed]), say: onError });
       return 0;
     }
     const lines = await Promise.race([printPastEvents(printOptions), whenAborted(ended)]);
@@ -63,9 +59,7 @@ export async function events(dependencies: CommandDependencies): Promise<number>
   }
 }
 
-const reason = (error: unknown): string => (error instanceof Error ? error.message : String(error));
-
 function noEventsText(stack: string, since: number): string {
-  if (stack === '') return 'there is no stack here that anybody could tell of';
-  return `nothing happened in "${sanitizeLine(stack)}" since ${new Date(since).toLocaleString('sv')}, as far as anybody remembers`;
+  if (stack === '') return 'no events: no stack was found';
+  return `no events found for "${sanitizeLine(stack)}" since ${new Date(since).toLocaleString('sv')}`;
 }

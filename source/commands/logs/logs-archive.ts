@@ -20,22 +20,20 @@ const overlapMs = 1_000;
  * `--no-follow`. It resumes where the archive ends and writes no line twice.
  */
 export async function archiveLogs(options: LogsCommandOptions): Promise<number> {
-  const {
-    flags: { archive: dir = '.' },
-  } = options;
+  const dir = options.flags.archive ?? '.';
   const folder = join(dir, '.lock');
   try {
     return await withLock(folder, () => writeArchive(options, dir), { waitMs: 1_000, what: `archiving into ${dir}` });
   } catch (error) {
     if (error instanceof StackError || (error as NodeJS.ErrnoException).code === undefined) throw error;
-    throw new StackError('precondition', `${dir} cannot be written`, { cause: error });
+    throw new StackError('precondition.cannot-write', `cannot write to ${dir}`, { cause: error });
   }
 }
 
 async function writeArchive(options: LogsCommandOptions, dir: string): Promise<number> {
   const { flags, say, interrupted } = options;
-  const range = await Promise.race([resolveLogSelection(options), whenAborted(interrupted)]);
-  if (range === undefined) return 130;
+  const selection = await Promise.race([resolveLogSelection(options), whenAborted(interrupted)]);
+  if (selection === undefined) return 130;
   const writing = Promise.withResolvers<never>();
   const sources = createLogSourceRegistry();
   const writer = await openArchiveWriter({
@@ -63,8 +61,8 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
 
   const requestedSince = flags.since === undefined ? epochStart : parseSince(flags.since, Date.now());
   const reading = createStackLogFollower({
-    connect: range.connect,
-    project: () => range.project,
+    connect: selection.connect,
+    project: () => selection.project,
     sink,
     bound: Number.POSITIVE_INFINITY,
     since: (container) => laterOf(before.get(container)?.from, requestedSince),
@@ -77,20 +75,19 @@ async function writeArchive(options: LogsCommandOptions, dir: string): Promise<n
     for (const { source } of reading.sources) numbers[source.index] = sources.numberOf(source);
   });
   const errorReporter = createLogErrorReporter(say, flags.follow ?? true);
-  errorReporter.watch(reading, range.services);
+  errorReporter.watch(reading, selection.services);
   const flushing = setInterval(() => void writer.flush().catch(writing.reject), flushMs);
   const size = flags.archiveSize / 2 ** 20;
-  const servicesText = range.services?.join(', ') ?? `all services (${range.containers.length})`;
-  say(
-    `archiving ${servicesText} into ${dir}, ${size >= 1_024 ? `${+(size / 1_024).toFixed(1)} GB` : `${+size.toFixed(1)} MB`} at most`,
-  );
-  reading.choose(range.services);
+  const servicesText = selection.services?.join(', ') ?? `all services (${selection.containers.length})`;
+  const limit = size >= 1_024 ? `${+(size / 1_024).toFixed(1)} GiB` : `${+size.toFixed(1)} MiB`;
+  say(`archiving the logs of ${servicesText} into ${dir} (size limit: ${limit})`);
+  reading.choose(selection.services);
   try {
     await Promise.race([reading.done, writing.promise, errorReporter.givenUp, whenAborted(interrupted)]);
-    const all = reading.trouble === null;
+    const isComplete = reading.trouble === null;
     await writer.close();
     if (interrupted.aborted) return 130;
-    if (!all) throw new StackError('rejected', 'not all logs could be read');
+    if (!isComplete) throw new StackError('rejected.logs-incomplete', 'some logs could not be read');
     return 0;
   } finally {
     clearInterval(flushing);

@@ -1,27 +1,14 @@
 import { type LogArchive, readArchivedLines } from '../../logs/archive/archive-read.ts';
 import { createEntryTracker } from '../../logs/entries.ts';
-import { isSelected, type LogOrigin, nameReplicas } from '../../logs/source-names.ts';
+import { isSelected, nameReplicas } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
-import type { LogPrinter } from './logs-printer.ts';
+import type { LiveLogOptions, LiveLogReader } from './logs-live.ts';
 
-export type ArchivedOptions = {
-  readonly archive: LogArchive;
-  /** null selects all services. */
-  readonly services: readonly string[] | null;
-  readonly since: LogTimestamp | null;
-  readonly tail: number | null;
-  readonly printer: LogPrinter;
-  readonly sourceOf: (origin: LogOrigin) => number;
-  readonly say: (line: string) => void;
-  readonly signal: AbortSignal;
-};
+type ArchivedLogOptions = Omit<LiveLogOptions, 'connect' | 'project' | 'follow'> & { readonly archive: LogArchive };
 
 /** Reads log lines from an archive; the counterpart of `readLive`, which reads from an engine. */
-export function readArchive(options: ArchivedOptions): {
-  done: Promise<boolean>;
-  hold(source: number, on: boolean): void;
-} {
-  const { archive, services, printer, sourceOf, signal } = options;
+export function readArchive(options: ArchivedLogOptions): LiveLogReader {
+  const { archive, services, printer, sourceOf } = options;
   const held = new Map<number, PromiseWithResolvers<void>>();
   const chosen = nameReplicas(archive.sources).filter((source) => isSelected(source, services));
   const numbered = chosen.map(({ files, ...origin }) => ({ files, number: sourceOf(origin) }));
@@ -42,7 +29,6 @@ export function readArchive(options: ArchivedOptions): {
           printer.sink({ source: number, kind, at, entry: entryOf[kind](text, at), text, cut: 0 });
         },
         ready: async () => held.get(number)?.promise,
-        signal,
       });
       printer.end(number);
     }),

@@ -18,11 +18,7 @@ export type LogsCommandOptions = {
 };
 
 /** Connects and resolves the selected services. @throws StackError `usage` for an unknown service, or `no-engine` */
-export async function resolveLogSelection({
-  flags,
-  services,
-  connect,
-}: Pick<LogsCommandOptions, 'flags' | 'services' | 'connect'>) {
+export async function resolveLogSelection({ flags, services, connect }: LogsCommandOptions) {
   const engine = await connect();
   const { name, containers } = chooseStack(await engine.list(), flags.project ?? null);
   const available = nameReplicas(
@@ -33,21 +29,22 @@ export async function resolveLogSelection({
   );
   if (available.length === 0) {
     const where = flags.project === undefined ? '' : ` in project "${flags.project}"`;
-    throw new StackError('precondition', `there are no containers${where} to read logs of`);
+    throw new StackError('precondition.no-stack', `cannot read logs: no containers found${where}`);
   }
-  let first: Engine | null = engine;
   const wanted = validateServiceNames(services, available);
   return {
     services: wanted,
     /** Container names of the selected services. */
     containers: available.filter((origin) => isSelected(origin, wanted)).map(({ container }) => container),
     project: name,
-    async connect() {
-      const taken = first ?? (await connect());
-      first = null;
-      return taken;
-    },
+    connect: reuseOnce(engine, connect),
   };
+}
+
+/** Wraps `connect` so that its first call returns an engine that is already connected. */
+export function reuseOnce(engine: Engine, connect: () => Promise<Engine>): () => Promise<Engine> {
+  const unused = [engine];
+  return async () => unused.pop() ?? connect();
 }
 
 export function validateServiceNames(
@@ -58,7 +55,8 @@ export function validateServiceNames(
   // A name without `@host` selects that service on every host.
   const matchingNames = (service: string) => names.filter((name) => name === service || withoutHost(name) === service);
   const unknown = wanted.find((service) => matchingNames(service).length === 0);
-  if (unknown !== undefined) throw new StackError('usage', `no service "${unknown}"; there are ${names.join(', ')}`);
+  if (unknown !== undefined)
+    throw new StackError('usage.unknown-service', `unknown service "${unknown}"; available: ${names.join(', ')}`);
   return wanted.length === 0 ? null : wanted.flatMap(matchingNames);
 }
 

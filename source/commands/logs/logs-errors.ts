@@ -15,8 +15,8 @@ export type LogErrorReporter = {
 const engineTimeoutMs = 10_000;
 
 export function createLogErrorReporter(say: (line: string) => void, follow: boolean): LogErrorReporter {
-  const over = Promise.withResolvers<never>();
-  over.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it
+  const timeout = Promise.withResolvers<never>();
+  timeout.promise.catch(() => {}); // avoids an unhandled rejection if no caller awaits it
   let lastReported: string | null = null;
   let giveUp: NodeJS.Timeout | null = null;
 
@@ -33,24 +33,24 @@ export function createLogErrorReporter(say: (line: string) => void, follow: bool
       giveUp = null;
     } else {
       giveUp ??= setTimeout(() => {
-        over.reject(new StackError('no-engine', reading.trouble ?? 'the engine does not answer'));
+        timeout.reject(new StackError('no-engine', reading.trouble ?? 'the container engine did not answer'));
       }, engineTimeoutMs);
     }
   }
 
   return {
     watch(reading, services) {
-      let trouble: string | null = null;
+      let lastError: string | null = null;
       reading.subscribe(() => {
         updateTimeout(reading, services);
-        if (reading.trouble === trouble) return;
-        trouble = reading.trouble;
-        if (trouble === lastReported) return;
-        lastReported = trouble;
+        if (reading.trouble === lastError) return;
+        lastError = reading.trouble;
+        if (lastError === lastReported) return;
+        lastReported = lastError;
         say(lastReported ?? 'all logs can be read again');
       });
     },
-    givenUp: over.promise,
+    givenUp: timeout.promise,
     stop() {
       if (giveUp !== null) clearTimeout(giveUp);
     },

@@ -3,6 +3,7 @@ import { createStackLogFollower, type HeadlessLogFollower } from '../../logs/fol
 import { isSelected, type LogOrigin } from '../../logs/source-names.ts';
 import type { LogTimestamp } from '../../logs/types.ts';
 import { after } from '../after.ts';
+import { reuseOnce } from './logs-choice.ts';
 import { createLogErrorReporter, type LogErrorReporter } from './logs-errors.ts';
 import type { LogPrinter } from './logs-printer.ts';
 
@@ -33,9 +34,9 @@ export type LiveLogReader = {
 const settledMs = 2_000;
 /**
  * A followed source counts as caught up once no source has sent a past line for this long, since a busy engine delays
- * all sources, especially their first line. `mostly` is the limit for a source that cannot be followed.
+ * all sources, especially their first line. `unfollowed` is the limit for a source that cannot be followed.
  */
-const quietMs = { before: 250, atFirst: 500, mostly: 3_000 } as const;
+const quietMs = { nextLine: 250, firstLine: 500, unfollowed: 3_000 } as const;
 const checkIntervalMs = 50;
 const epochStart: LogTimestamp = { ms: 0, ns: 0 };
 
@@ -48,22 +49,13 @@ export async function readLive(options: LiveLogOptions): Promise<LiveLogReader> 
   const engine = await connect();
   const { ms: aheadMs } = await engine.skew();
   const now = Math.round(Date.now() + aheadMs);
-  let first: Engine | null = engine;
-  const reconnect = async (): Promise<Engine> => {
-    const taken = first ?? (await connect());
-    first = null;
-    return taken;
-  };
+  const reconnect = reuseOnce(engine, connect);
   const errorReporter = createLogErrorReporter(say, follow);
   let current: Pass | null = null;
   const opened = performance.now();
   const read = (range: Omit<ReadRange, 'began' | 'skippedMs'>): Promise<boolean> => {
-    current = startPass(
-      options,
-      reconnect,
-      { ...range, began: Date.now() + aheadMs, skippedMs: performance.now() - opened },
-      errorReporter,
-    );
+    const timing = { began: Date.now() + aheadMs, skippedMs: performance.now() - opened };
+    current = startPass(options, reconnect, { ...range, ...timing }, errorReporter);
     current.reading.choose(services);
     return current.done;
   };
@@ -105,10 +97,10 @@ function startPass(
 ): Pass {
   /** Maps this pass's source indexes to the run-wide source numbers. */
   const numbers: number[] = [];
-  const over = Promise.withResolvers<boolean>();
-  const states = new Map<number, 'read' | 'through'>();
+  const result = Promise.withResolvers<boolean>();
+  const states = new Map<number, 'reading' | 'caught-up'>();
   /** Source numbers that are being followed, that have sent a line, and that are paused by backpressure. */
-  const [followed, heard, held] = [new Set<number>(), new Set<number>(), new Set<number>()];
+  const [followed, active, held] = [new Set<number>(), new Set<number>(), new Set<number>()];
   let pastAt = performance.now();
   let catchingUp: NodeJS.Timeout | undefined;
   const reading = createStackLogFollower({
@@ -118,7 +110,7 @@ function startPass(
       const source = numbers[line.source] ?? line.source;
       printer.sink(source === line.source ? line : { ...line, source });
       if (catchingUp === undefined) return;
-      heard.add(source);
+      active.add(source);
       if (line.at.ms < range.began) pastAt = performance.now();
       else if (line.kind !== 'note') markCaughtUp(source);
     },
@@ -128,8 +120,8 @@ function startPass(
     after,
   });
   const markCaughtUp = (source: number): void => {
-    if (states.get(source) === 'through') return;
-    states.set(source, 'through');
+    if (states.get(source) === 'caught-up') return;
+    states.set(source, 'caught-up');
     if (range.follow) printer.caughtUp(source);
     else printer.end(source);
   };
@@ -140,7 +132,7 @@ function startPass(
       numbers[source.index] = number;
       if (!states.has(number)) {
         printer.open(number);
-        if (state === 'reading') states.set(number, 'read');
+        if (state === 'reading') states.set(number, 'reading');
       } else if (state === 'waiting' || reading.refuses(source.index)) markCaughtUp(number);
       else if (state === 'following') followed.add(number);
     }
@@ -149,13 +141,13 @@ function startPass(
   errorReporter.watch(reading, services);
   const catchUp = (): void => {
     const silentMs = performance.now() - pastAt;
-    const atFirst = Math.min(quietMs.mostly, Math.max(quietMs.atFirst, range.skippedMs));
+    const atFirst = Math.min(quietMs.unfollowed, Math.max(quietMs.firstLine, range.skippedMs));
     numbers.forEach((number) => {
-      const quietLimitMs = !followed.has(number) ? quietMs.mostly : heard.has(number) ? quietMs.before : atFirst;
+      const quietLimitMs = !followed.has(number) ? quietMs.unfollowed : active.has(number) ? quietMs.nextLine : atFirst;
       if (silentMs >= quietLimitMs && !held.has(number)) markCaughtUp(number);
     });
-    if (silentMs < quietMs.mostly || states.size === 0) return;
-    if ([...states.values()].every((state) => state === 'through')) stopCatchingUp();
+    if (silentMs < quietMs.unfollowed || states.size === 0) return;
+    if ([...states.values()].every((state) => state === 'caught-up')) stopCatchingUp();
   };
   const stopCatchingUp = (): void => {
     clearInterval(catchingUp);
@@ -163,12 +155,12 @@ function startPass(
   };
   // Use setImmediate to handle pending input first, so that a busy process does not mistake a source for silent.
   if (range.follow) catchingUp = setInterval(() => setImmediate(catchUp), checkIntervalMs);
-  signal.addEventListener('abort', () => over.resolve(false), { once: true });
+  signal.addEventListener('abort', () => result.resolve(false), { once: true });
   void reading.done.then(() => {
     numbers.forEach(markCaughtUp);
-    over.resolve(reading.trouble === null);
+    result.resolve(reading.trouble === null);
   });
-  const done = over.promise.finally(() => {
+  const done = result.promise.finally(() => {
     stopCatchingUp();
     reading.stop();
   });

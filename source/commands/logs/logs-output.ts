@@ -19,7 +19,7 @@ export function openPipeOutput(stream: NodeJS.WritableStream): PipeOutput {
   const end = (): void => ended.abort();
   stream.on('error', (cause: NodeJS.ErrnoException) => {
     if (cause.code !== 'EPIPE')
-      failure.reject(new StackError('precondition', 'the output cannot be written', { cause }));
+      failure.reject(new StackError('precondition.cannot-write', 'cannot write to standard output', { cause }));
     end();
   });
   stream.on('close', end);

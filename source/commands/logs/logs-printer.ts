@@ -4,7 +4,6 @@ import type { PipeOutput } from './logs-output.ts';
 import type { LineSelection } from './logs-select.ts';
 import type { LogFormatter } from './logs-text.ts';
 
-/** The pipeline that carries log lines from their sources to stdout. */
 export type LogPrinter = {
   /** Receives the lines of all sources, and opens a source on its first line if necessary. */
   readonly sink: LogSink;
@@ -37,7 +36,7 @@ const maxPendingBytes = 2 * 2 ** 20;
 
 /** Merges, filters and prints log lines, and pauses the sources while the output cannot keep up. */
 export function createLogPrinter({ selection, format, levelOf, output, hold, failed }: PrinterOptions): LogPrinter {
-  const inlets = new Map<number, LogMergeInput>();
+  const inputs = new Map<number, LogMergeInput>();
   const merge: LogMerge = createLogMerge({ out, windowMs, clock: () => performance.now() });
   let batch: QueuedLogLine[] = [];
   let size = 0;
@@ -93,26 +92,26 @@ export function createLogPrinter({ selection, format, levelOf, output, hold, fai
   }
 
   function open(source: number): LogMergeInput {
-    const known = inlets.get(source);
+    const known = inputs.get(source);
     if (known !== undefined) return known;
-    const inlet = merge.open(source, (on) => hold(source, on));
-    inlets.set(source, inlet);
-    return inlet;
+    const input = merge.open(source, (on) => hold(source, on));
+    inputs.set(source, input);
+    return input;
   }
 
   return {
     sink(line) {
-      (inlets.get(line.source) ?? open(line.source)).add(line);
+      open(line.source).add(line);
       schedule();
     },
     open: (source) => void open(source),
     caughtUp(source) {
-      inlets.get(source)?.caughtUp();
+      inputs.get(source)?.caughtUp();
       schedule();
     },
     end(source) {
-      inlets.get(source)?.end();
-      inlets.delete(source);
+      inputs.get(source)?.end();
+      inputs.delete(source);
       schedule();
     },
     async finish() {

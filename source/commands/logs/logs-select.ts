@@ -1,6 +1,6 @@
 import { parseLogLevel } from '../../logs/levels.ts';
 import type { QueuedLogLine } from '../../logs/merge.ts';
-import { type LineKind, type LogLevel, logLevels } from '../../logs/types.ts';
+import { type LogLevel, logLevels } from '../../logs/types.ts';
 
 export type LineSelection = {
   /** Filters a batch of ordered lines. Concurrent calls resolve in call order. */
@@ -25,10 +25,7 @@ export function createLogFilter({ level, test, context }: SelectOptions): LineSe
   const around = contextOf(context);
   let last: Promise<unknown> = Promise.resolve();
 
-  async function match(
-    lines: readonly QueuedLogLine[],
-    matches: Promise<readonly boolean[]>,
-  ): Promise<readonly QueuedLogLine[]> {
+  async function match(lines: readonly QueuedLogLine[], matches: Promise<readonly boolean[]>) {
     const matched = await matches;
     return context === 0 ? lines.filter((_, index) => matched[index]) : around(lines, matched);
   }
@@ -46,15 +43,12 @@ export function createLogFilter({ level, test, context }: SelectOptions): LineSe
   };
 }
 
-/** Decodes a line's text as UTF-8. */
 export const textOf = ({ chunk, start, end }: QueuedLogLine): string => chunk.toString('utf8', start, end);
 
-function contextOf(
-  context: number,
-): (lines: readonly QueuedLogLine[], matched: readonly boolean[]) => readonly QueuedLogLine[] {
+function contextOf(context: number) {
   const sources = new Map<number, { before: QueuedLogLine[]; after: number }>();
 
-  return (lines, matched) => {
+  return (lines: readonly QueuedLogLine[], matched: readonly boolean[]): readonly QueuedLogLine[] => {
     const wanted: QueuedLogLine[] = [];
     lines.forEach((line, index) => {
       const state = sources.get(line.source) ?? { before: [], after: 0 };
@@ -79,12 +73,10 @@ function contextOf(
 export function createLevelTracker(): (line: QueuedLogLine) => LogLevel | null {
   const heads = new Map<string, LogLevel | null>();
   return (line) => {
-    const stream = `${line.source}${line.kind satisfies LineKind}`;
+    const stream = `${line.source}${line.kind}`;
     if (line.entry !== line.at && heads.has(stream)) return heads.get(stream) ?? null;
-    const level =
-      line.kind === 'note'
-        ? null
-        : parseLogLevel(line.chunk.toString('latin1', line.start, Math.min(line.end, line.start + levelScanBytes)));
+    const end = Math.min(line.end, line.start + levelScanBytes);
+    const level = line.kind === 'note' ? null : parseLogLevel(line.chunk.toString('latin1', line.start, end));
     heads.set(stream, level);
     return level;
   };

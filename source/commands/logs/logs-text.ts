@@ -36,11 +36,8 @@ export function textFormat(options: TextFormatOptions): LogFormatter {
     const mark = paint('|', separatorStyleOf(level), color);
     const stamp = timestamps ? `${paint(stampText(line.at), '2', color)} ` : '';
     const text = line.kind === 'note' ? `-- ${textOf(line)}` : textOf(line);
-    const body = terminal
-      ? pieces(text, line.kind === 'note' ? '2' : textStyleOf(level))
-      : strip
-        ? stripEscapeSequences(text)
-        : text;
+    const style = line.kind === 'note' ? '2' : textStyleOf(level);
+    const body = terminal ? pieces(text, style) : strip ? stripEscapeSequences(text) : text;
     return `${names(line.source)} ${mark} ${stamp}${body}${cutNote(line.cut)}\n`;
   }
 
@@ -81,18 +78,14 @@ const cutNote = (cut: number): string => (cut === 0 ? '' : ` … ${cut} bytes le
 
 /** JSON Lines format, as in files saved from the UI, plus each line's parsed message and fields. */
 export function jsonFormat(sources: LogSourceRegistry): LogFormatter {
-  return (lines) =>
-    Buffer.from(
-      lines
-        .map((line) => {
-          const text = textOf(line);
-          const { message, fields } = parseLogLine(text);
-          const { at, kind, cut } = line;
-          const object = toJsonLogLine({ at, kind, cut, text, level: line.level }, sources.get(line.source));
-          return `${JSON.stringify({ ...object, message, fields: Object.fromEntries(fields) })}\n`;
-        })
-        .join(''),
-    );
+  const toJson = (line: QueuedLogLine): string => {
+    const text = textOf(line);
+    const { message, fields } = parseLogLine(text);
+    const { at, kind, cut, level } = line;
+    const object = toJsonLogLine({ at, kind, cut, text, level }, sources.get(line.source));
+    return `${JSON.stringify({ ...object, message, fields: Object.fromEntries(fields) })}\n`;
+  };
+  return (lines) => Buffer.from(lines.map(toJson).join(''));
 }
 
 function namesOf(sources: LogSourceRegistry, color: boolean): (source: number) => string {

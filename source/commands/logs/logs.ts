@@ -31,20 +31,10 @@ export async function logs(options: LogsCommandOptions): Promise<number> {
   const terminal = stdout.isTTY === true;
   let hold: (source: number, on: boolean) => void = () => {};
   const printer = createLogPrinter({
-    selection: createLogFilter({
-      level: flags.level ?? null,
-      test: matcher?.test ?? null,
-      context: flags.context,
-    }),
+    selection: createLogFilter({ level: flags.level ?? null, test: matcher?.test ?? null, context: flags.context }),
     format: flags.json
       ? jsonFormat(sources)
-      : textFormat({
-          sources,
-          color,
-          terminal,
-          strip: !flags.color,
-          timestamps: flags.timestamps,
-        }),
+      : textFormat({ sources, color, terminal, strip: !flags.color, timestamps: flags.timestamps }),
     levelOf: flags.level !== undefined || flags.json || color ? createLevelTracker() : null,
     output,
     hold: (source, on) => hold(source, on),
@@ -73,17 +63,18 @@ export async function logs(options: LogsCommandOptions): Promise<number> {
         ? await readLive({ ...common, ...(await resolveLogSelection(options)), follow: flags.follow ?? true })
         : await fromArchive(flags.from);
     hold = reading.hold;
-    const all = await reading.done;
+    const isComplete = await reading.done;
     if (ended.aborted) return;
     await printer.finish();
-    if (!all) throw new StackError('rejected', 'not all logs could be read');
+    if (!isComplete) throw new StackError('rejected.logs-incomplete', 'some logs could not be read');
   }
 
   async function fromArchive(dir: string): Promise<ReturnType<typeof readArchive>> {
     const archive = await openArchive(dir);
     const { foreign } = archive;
-    if (foreign.length > 0) say(`left out, not of an archive: ${listed(foreign)}`);
-    if (archive.sources.length === 0) throw new StackError('precondition', `no logs are archived in ${dir}`);
+    if (foreign.length > 0) say(`skipping files that are not log archives: ${listed(foreign)}`);
+    if (archive.sources.length === 0)
+      throw new StackError('precondition.empty-archive', `no archived logs found in ${dir}`);
     const services = validateServiceNames(options.services, nameReplicas(archive.sources));
     return readArchive({ ...common, archive, services });
   }

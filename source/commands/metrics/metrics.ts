@@ -19,9 +19,8 @@ import { becomeWatcher } from './watcher.ts';
  */
 export async function metrics({ flags, env, stderr, ended }: CommandDependencies): Promise<number> {
   const receivers = await loadReceivers({ flags, env });
-  if (flags.listen === 'none' && receivers.length === 0) {
-    throw new StackError('usage', 'with --listen none and without --notify there is nothing to do');
-  }
+  if (flags.listen === 'none' && receivers.length === 0)
+    throw new StackError('usage.missing-flag', 'nothing to do: --listen none requires --notify');
   const say = (text: string): void => void stderr.write(`${new Date().toISOString()} ${sanitizeLine(text)}\n`);
   const monitor = openMonitor({ flags, env, whole: true, keepsFigures: false });
   const { store } = monitor;
@@ -31,7 +30,7 @@ export async function metrics({ flags, env, stderr, ended }: CommandDependencies
     return isFirstPollComplete(view) ? [...gaugesOf(view), ...counters.families()] : null;
   };
   const server = flags.listen === 'none' ? null : await serveMetrics(flags.listen, read);
-  if (server !== null) say(`metrics at ${server.url}`);
+  if (server !== null) say(`serving metrics at ${server.url}`);
   const signal = flags.observe ? AbortSignal.any([ended(), await becomeWatcher(store, env, flags.project)]) : ended();
   let level: Level | null = null;
   store.subscribe(() => {
@@ -42,10 +41,17 @@ export async function metrics({ flags, env, stderr, ended }: CommandDependencies
     if (verdict.level !== level) say([stack, verdict.level, verdict.reasons[0]?.text].filter(Boolean).join(': '));
     const isFirst = level === null;
     level = verdict.level;
-    // A `bad` event speeds up polling, so that the end of an incident that began before startup is also timed
-    // precisely.
-    if (isFirst && level !== 'ok')
-      monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level: 'bad', text: `found ${level}` });
+    // A `bad` event speeds up polling, so that the end of an incident that is already open is also timed precisely.
+    if (!isFirst || level === 'ok') return;
+    const text = `the stack was already ${level} when monitoring started`;
+    monitor.tell({
+      at: Date.now(),
+      source: 'paws-top',
+      subject: null,
+      level: 'bad',
+      code: 'monitor.started-unhealthy',
+      text,
+    });
   });
   const drills = watchDrillReports(env, () => flags.project ?? store.get()?.snapshot.stack ?? '')(counters.drilled);
   holdYoungGeneration(); // as in the UI: this process runs for days

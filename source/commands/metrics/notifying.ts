@@ -8,6 +8,8 @@ import { receiverKinds } from '../flag-table.ts';
 import type { Flags } from '../flags.ts';
 
 type NotifyContext = { readonly flags: Flags; readonly env: NodeJS.ProcessEnv };
+type NotifyOptions = NotifyContext &
+  Pick<OutboxOptions, 'say'> & { readonly store: MonitorStore; readonly signal: AbortSignal };
 
 /** Loads the receivers selected with `--notify`. @throws StackError `usage` */
 export function loadReceivers(context: NotifyContext): Promise<readonly Receiver[]> {
@@ -31,24 +33,15 @@ async function projectFile({ flags, env }: NotifyContext): Promise<ProjectFile |
     if (engine.listed !== undefined) return engine.listed;
     const all = await engine.list();
     const stack = flags.project ?? (await survey(engine, all, { project: null })).topology.stack;
-    return await loadProjectConfig(
-      all.filter(({ container }) => container.project === stack),
-      all,
-    );
+    const own = all.filter(({ container }) => container.project === stack);
+    return await loadProjectConfig(own, all);
   } finally {
     engine.close();
   }
 }
 
 /** Runs a notifier for each receiver, concurrently, until aborted. */
-export async function notifyAll(
-  receivers: readonly Receiver[],
-  {
-    flags,
-    say,
-    ...rest
-  }: NotifyContext & Pick<OutboxOptions, 'say'> & { readonly store: MonitorStore; readonly signal: AbortSignal },
-): Promise<void> {
+export async function notifyAll(receivers: readonly Receiver[], { flags, say, ...rest }: NotifyOptions): Promise<void> {
   const { project = null, cluster = null } = flags;
   const each = receivers.map((receiver) =>
     notify(receiver, { ...rest, project, cluster, say: (text, level) => say(`${receiver.kind}: ${text}`, level) }),
@@ -56,16 +49,18 @@ export async function notifyAll(
   await Promise.all(each);
 }
 
+const alertCodes = { info: 'monitor.alert-notice', warning: 'monitor.alert-problem' } as const;
+
 /** Sends alerts while the UI runs and logs deliveries to its timeline. Resolves with a function that stops it. */
 export async function startBackgroundNotifiers(monitor: Monitor, context: NotifyContext): Promise<() => Promise<void>> {
   const receivers = await loadReceivers(context);
   const closing = new AbortController();
   const say: OutboxOptions['say'] = (text, level) =>
-    monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level, text });
+    monitor.tell({ at: Date.now(), source: 'paws-top', subject: null, level, code: alertCodes[level], text });
   const done = notifyAll(receivers, { ...context, store: monitor.store, signal: closing.signal, say }).catch(
     (error: unknown) => {
       if (!(error instanceof StackError)) throw error;
-      say(`nobody is notified: ${error.message}`, 'warning');
+      say(`cannot send alerts: ${error.message}`, 'warning');
     },
   );
   return () => {

@@ -24,9 +24,10 @@ export async function becomeWatcher(
   env: NodeJS.ProcessEnv,
   project: string | undefined,
 ): Promise<AbortSignal> {
-  if (project === undefined) throw new StackError('usage', 'metrics --observe needs --project');
+  if (project === undefined) throw new StackError('usage.missing-flag', 'metrics --observe requires --project');
   const lock = await tryLock(lockOf(env, project));
-  if ('heldBy' in lock) throw new StackError('precondition', `process ${lock.heldBy.pid} serves observe already`);
+  if ('heldBy' in lock)
+    throw new StackError('precondition.locked', `metrics --observe is already running as process ${lock.heldBy.pid}`);
   const orphaned = new AbortController();
   const timer = setTimeout(() => orphaned.abort(), orphanedMs);
   store.subscribe(() => {
@@ -57,16 +58,14 @@ export async function startWatcher(options: {
   });
   child.unref();
   await log.close();
-  for (
-    const end = performance.now() + timeoutMs.start;
-    child.exitCode === null && performance.now() < end;
-    await sleep(pollIntervalMs)
-  ) {
+  const deadline = performance.now() + timeoutMs.start;
+  for (; child.exitCode === null && performance.now() < deadline; await sleep(pollIntervalMs)) {
     const holder = await lockHolderOf(lockOf(env, project));
     if (holder !== null) return holder.pid;
   }
   child.kill();
-  throw new StackError('rejected', `paws-top metrics did not start: ${(await readFile(path, 'utf8')).trim()}`);
+  const output = (await readFile(path, 'utf8')).trim();
+  throw new StackError('rejected.metrics-not-started', `paws-top metrics did not start: ${output}`);
 }
 
 export const stopWatcher = (env: NodeJS.ProcessEnv, project: string): Promise<void> => stopHolder(lockOf(env, project));

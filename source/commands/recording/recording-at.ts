@@ -1,5 +1,6 @@
 import { StackError } from '../../base/errors.ts';
 import { parseTimeInput } from '../../logs/time-input.ts';
+import { invalidValue } from '../flags.ts';
 
 /** A time up to this long before the first snapshot still selects it, because typed times have no milliseconds. */
 const startToleranceMs = 1_000;
@@ -12,13 +13,11 @@ export function parseAt(typed: string, range: { readonly from: number; readonly 
   const offset = /^\+((?:\d+[dhms])+)$/.exec(typed.trim())?.[1];
   const moment = parseTimeInput(offset ?? typed, range.to);
   if (moment === null) {
-    throw new StackError(
-      'usage',
-      `--at takes +90s (after the beginning), 21:04:11, an ISO time or 5m (before the end), not "${typed}"`,
-    );
+    const expected = '+90s (after the start), 5m (before the end), 21:04:11 or an ISO time';
+    throw invalidValue(`invalid --at "${typed}": expected ${expected}`);
   }
   const at = offset === undefined ? moment.ms : range.from + (range.to - moment.ms);
   if (at >= range.from - startToleranceMs && at <= range.to) return Math.max(at, range.from);
   const [from, to] = [range.from, range.to].map((end) => new Date(end).toLocaleString('sv'));
-  throw new StackError('usage', `--at ${typed} is not in this recording, which goes from ${from} to ${to}`);
+  throw new StackError('usage.outside-recording', `--at ${typed} is outside the recording (${from} to ${to})`);
 }

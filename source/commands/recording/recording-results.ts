@@ -1,6 +1,5 @@
 import { isDrillReport } from '../../drills/report/history.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
-import type { DrillReport } from '../../systems/kit/drills/types.ts';
 import type { CommandDependencies } from '../command-dependencies.ts';
 import { printDrillResults } from '../drill/drill-results.ts';
 import { historyText } from '../drill/drill-runs-text.ts';
@@ -23,21 +22,18 @@ export async function printRecordedDrills(
   for (const note of recording.notes) stderr.write(`paws-top: ${note}\n`);
   const runs = recording.drills.filter(isDrillReport).filter((report) => drill === undefined || report.drill === drill);
   if (runs.length === 0) {
-    stderr.write(`paws-top: no ${drill ?? 'drill'} ended while this was recorded\n`);
+    stderr.write(
+      `paws-top: the recording contains no completed ${drill === undefined ? 'drill' : `run of ${drill}`}\n`,
+    );
     return flags.history ? exit.done : exit.notRun;
   }
   if (!flags.history) {
     const name = drill ?? runs[0]?.drill ?? '';
     return printDrillResults({ name, runs, broken: [], runnable: true, stopped: false }, flags, stdout);
   }
-  const texts = [...groupByDrill(runs)].map(([id, reports]) => historyText(id, { reports, notes: [] }, stdout));
+  const sorted = runs.toSorted((a, b) => a.startedAt.localeCompare(b.startedAt));
+  const runsByDrill = Map.groupBy(sorted, (report) => report.drill);
+  const texts = [...runsByDrill].map(([id, reports]) => historyText(id, { reports, notes: [] }, stdout));
   await stdout.write(`${texts.join('\n\n')}\n`);
   return exit.done;
-}
-
-function groupByDrill(runs: readonly DrillReport[]): ReadonlyMap<string, readonly DrillReport[]> {
-  return Map.groupBy(
-    runs.toSorted((a, b) => a.startedAt.localeCompare(b.startedAt)),
-    ({ drill }) => drill,
-  );
 }

@@ -2,7 +2,7 @@ import { StackError } from '../../base/errors.ts';
 import { openRecording } from '../../monitor/recording/recording.ts';
 import { isSnapshotGap } from '../../monitor/time-steps.ts';
 import { report as assess } from '../../stack/assess.ts';
-import type { Flags } from '../flags.ts';
+import { conflictingFlags, type Flags } from '../flags.ts';
 import { recordingPath } from '../recording-path.ts';
 import { printReport, type ReportOptions } from '../status/status.ts';
 import { parseAt } from './recording-at.ts';
@@ -16,14 +16,14 @@ export async function printRecordedStatus(
   flags: Pick<Flags, 'at' | 'wait'>,
   options: ReportOptions & { readonly say: (line: string) => void },
 ): Promise<number> {
-  if (flags.wait) throw new StackError('usage', 'a recording gets no better by waiting: leave out --wait, or --from');
+  if (flags.wait) throw conflictingFlags('cannot use --wait with --from: a recording does not change');
   const { past, notes, close } = openRecording(recordingPath(path));
   try {
     for (const note of notes) options.say(note);
     const { range } = past;
     const at = range === null ? 0 : flags.at === undefined ? range.to : parseAt(flags.at, range);
     const snapshot = past.snapshotAt(at);
-    if (snapshot === null) throw new StackError('precondition', `${path} shows nothing`);
+    if (snapshot === null) throw new StackError('precondition.empty-recording', `${path} contains no snapshots`);
     if (isSnapshotGap(snapshot, at)) options.say(formatGapNotice(snapshot.at, past.beside(at, 1)));
     return await printReport(assess(snapshot), options);
   } finally {
@@ -33,5 +33,5 @@ export async function printRecordedStatus(
 
 function formatGapNotice(from: number, to: number | null): string {
   const [before, after] = [from, to ?? from].map((at) => new Date(at).toLocaleString('sv'));
-  return `nothing was recorded from ${before} to ${after}: this is how it was before`;
+  return `nothing was recorded from ${before} to ${after}; showing the last state before that gap`;
 }

@@ -43,7 +43,7 @@ export function openReplay(
     return {
       monitor: { store: player.store, start() {}, refresh: async () => {}, sampleOnly() {} },
       travel: player,
-      frozen: 'this is a recording: nothing can be changed',
+      frozen: 'cannot change the stack in a recording',
       reportAt:
         reports.length === 0
           ? null

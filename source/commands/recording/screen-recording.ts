@@ -8,11 +8,9 @@ import type { MonitorStore, RecordingControls } from '../../monitor/types.ts';
 
 export type ScreenRecordingOptions = {
   readonly env: NodeJS.ProcessEnv;
-  /** The store to record. */
   readonly store: MonitorStore;
   /** Returns the stack's project name, or '' if no stack has been found yet. */
   readonly project: () => string;
-  /** The paws-top version. */
   readonly version: string;
   /** Epoch ms. */
   readonly now: () => number;
@@ -22,19 +20,10 @@ export type ScreenRecordingOptions = {
  * Creates the recording control that the TUI starts and stops by key. Runs one recording at a time, each in a new file
  * in the project's state directory. The recorder module is loaded on first use.
  */
-export function createScreenRecording({
-  env,
-  store,
-  project,
-  version,
-  now,
-}: ScreenRecordingOptions): RecordingControls {
+export function createScreenRecording(options: ScreenRecordingOptions): RecordingControls {
+  const { env, store, project, version, now } = options;
   const listeners = new Set<(errorMessage: string | null) => void>();
-  let current: {
-    readonly path: string;
-    readonly recorder: SessionRecorder;
-    readonly failed: () => StackError | null;
-  } | null = null;
+  let current: { path: string; recorder: SessionRecorder; failed: () => StackError | null } | null = null;
   let starting = false;
   const notifyListeners = (errorMessage: string | null): void => {
     for (const listener of listeners) listener(errorMessage);
@@ -44,7 +33,7 @@ export function createScreenRecording({
     const at = now();
     const folder = join(stateDir(env, project() || 'paws'), 'recordings');
     await mkdir(folder, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
-      throw new StackError('precondition', `nothing can be recorded in ${folder}`, { cause: error });
+      throw new StackError('precondition.cannot-write', `cannot create the directory ${folder}`, { cause: error });
     });
     const path = uniquePath(folder, formatFileTimestamp(at));
     const [{ startRecorder }, { watchDrillReports }] = await Promise.all([
@@ -59,11 +48,8 @@ export function createScreenRecording({
       current = null;
       notifyListeners(error.message);
     };
-    current = {
-      path,
-      recorder: startRecorder({ path, store, now, version, drillReports, onEnd }),
-      failed: () => failure,
-    };
+    const recorder = startRecorder({ path, store, now, version, drillReports, onEnd });
+    current = { path, recorder, failed: () => failure };
     notifyListeners(null);
     return path;
   }
@@ -71,7 +57,7 @@ export function createScreenRecording({
   return {
     async start() {
       if (current !== null) return current.path;
-      if (starting) throw new StackError('precondition', 'a recording is being begun');
+      if (starting) throw new StackError('precondition.already-recording', 'a recording is already starting');
       starting = true;
       return begin().finally(() => {
         starting = false;

@@ -15,18 +15,19 @@ import { withProject } from './with-project.ts';
 export async function backup(context: CommandDependencies): Promise<number> {
   const { flags, words, stdout, stderr, env, color } = context;
   const [file] = words;
-  if (file === undefined) throw new StackError('usage', 'say which file: paws-top backup FILE');
+  if (file === undefined) throw new StackError('usage.missing-argument', 'backup requires a FILE to write');
   const path = resolveUserPath(file);
   const { exists, obstacle } = await checkOutputPath(path);
-  if (obstacle !== null) throw new StackError('precondition', obstacle);
+  if (obstacle !== null) throw new StackError('precondition.cannot-write', obstacle);
   // A backup only reads, so --read-only allows it.
   const signal = context.ended();
   if (exists && !flags.yes) {
     const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
-    if (confirm === null) throw new StackError('usage', `${file} is there already; --yes replaces it`);
-    const answer = await confirm(`${file} is there already. Replace it? [y/N] `);
+    if (confirm === null)
+      throw new StackError('usage.file-exists', `${file} already exists; use --yes to overwrite it`);
+    const answer = await confirm(`${file} already exists. Overwrite it? [y/N] `);
     if (!/^y(es)?$/i.test(answer.trim())) {
-      stderr.write('nothing was done\n');
+      stderr.write('cancelled; nothing was changed\n');
       return signal.aborted ? 130 : 1;
     }
   }

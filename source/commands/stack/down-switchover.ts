@@ -1,6 +1,7 @@
 import { loadOperableSystems } from '../../actions/operable-systems.ts';
 import { coreServicesOf, nonCoreContainers } from '../../actions/stack-core.ts';
 import { StackError } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
@@ -12,14 +13,7 @@ import type { LeadershipMover } from './up-move.ts';
  * Before shutdown, moves leadership to the core members (those in every profile) and stops the others, so that any
  * profile can start from the data. If the move fails, prints a note; `up` then starts the extra members it needs.
  */
-export async function moveLeadersToCore({
-  project,
-  containers,
-  mover,
-  progress,
-  cli,
-  signal,
-}: {
+export async function moveLeadersToCore(options: {
   readonly project: Pick<ComposeProject, 'name' | 'file'>;
   readonly containers: readonly ContainerDetails[];
   readonly mover: LeadershipMover;
@@ -27,6 +21,7 @@ export async function moveLeadersToCore({
   readonly cli: RunSubprocess;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
+  const { project, containers, mover, progress, cli, signal } = options;
   const core = coreServicesOf(project);
   const nonCore = nonCoreContainers(containers, core);
   const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
@@ -35,15 +30,22 @@ export async function moveLeadersToCore({
   progress.step('leaders');
   try {
     const count = await mover.move(project.name, core);
-    progress.done(count === 0 ? 'those of every profile lead' : `${count} moved to those of every profile`);
+    progress.done(
+      count === 0
+        ? 'already on members that are in every profile'
+        : `moved ${count} to members that are in every profile`,
+    );
   } catch (error) {
     signal?.throwIfAborted();
     if (!(error instanceof StackError)) throw error;
-    progress.note(`not moved (${error.message}); \`up\` of a smaller profile will start others too, for a while`);
+    progress.note(
+      `cannot move the leaders (${error.message}); \`up\` with a smaller profile will temporarily start extra members`,
+    );
     return;
   }
   progress.step('stop');
-  progress.detail(`${nonCore.length} beside them`);
+  const stopping = `${plural(nonCore.length, 'container')} outside the smallest profile`;
+  progress.detail(stopping);
   await cli(['stop', ...nonCore.map(({ container }) => container.id)], { signal });
-  progress.done(`${nonCore.length} beside them`);
+  progress.done(stopping);
 }

@@ -1,4 +1,5 @@
 import { StackError } from '../../base/errors.ts';
+import { plural } from '../../base/format.ts';
 import {
   type ComposeProject,
   composeStep,
@@ -19,24 +20,13 @@ import { stopWatcher } from '../metrics/watcher.ts';
 import { rejectSwarmStack } from '../swarm/down.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { moveLeadersToCore } from './down-switchover.ts';
-import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
-import { createLeadershipMover, type LeadershipMover, type OpenActionDependencies } from './up-move.ts';
+import { createProgress, type Progress } from './progress.ts';
+import type { StackCommandOptions } from './up.ts';
+import { createLeadershipMover, type LeadershipMover } from './up-move.ts';
 
-export type DownOptions = {
+export type DownOptions = StackCommandOptions & {
   /** Remove the data too. */
   readonly volumes: boolean;
-  readonly project: string | null;
-  readonly composeFile: string | null;
-  readonly host: string | null;
-  readonly env: NodeJS.ProcessEnv;
-  readonly stderr: ProgressOutput;
-  readonly color: boolean;
-  readonly signal?: AbortSignal | undefined;
-  /** Opens the dependencies needed to move leadership to the members that are in every profile. */
-  readonly openMeans: OpenActionDependencies;
-  /** Overrides for tests. */
-  readonly connect?: typeof connectEngine;
-  readonly run?: RunSubprocess;
 };
 
 /**
@@ -58,7 +48,7 @@ export async function down(options: DownOptions): Promise<number> {
     progress.close('failed');
     if (signal?.aborted) {
       await mover.settled();
-      stderr.write('interrupted; `paws-top down` goes on from here\n');
+      stderr.write('interrupted; run `paws-top down` again to continue\n');
       return 130;
     }
     if (!(error instanceof StackError) || error.kind !== 'rejected') throw error;
@@ -85,8 +75,8 @@ async function takeDown(
   const before = await remaining();
   if (countResources(before, options.volumes) === 0) {
     if (options.volumes) await removeSecrets(env, target.name, engine);
-    const kept = before.volumes.length === 0 ? '' : `; ${before.volumes.length} volumes stay`;
-    stderr.write(`nothing of "${target.name}" is there${kept}\n`);
+    const kept = before.volumes.length === 0 ? '' : `; kept ${plural(before.volumes.length, 'volume')}`;
+    stderr.write(`nothing to remove for "${target.name}"${kept}\n`);
     return 0;
   }
   const containers = (await engine.list()).filter(({ container }) => container.project === target.name);
@@ -94,7 +84,7 @@ async function takeDown(
   const project = await resolveComposeProject({ ...options, project: target.name }, containers).catch(() => null);
   // Leadership does not matter if the data is being deleted.
   if (project !== null && !options.volumes) {
-    await saveSecrets({ env, engine }, project, containers, before.volumes);
+    if (project.own) await saveSecrets(env, engine, project, containers, before.volumes);
     await moveLeadersToCore({ project, containers, mover, progress, cli: tools.cli, signal: options.signal });
   }
   progress.step('down');
@@ -123,38 +113,24 @@ async function removeObservability(
 
 /** Saves the passwords for the volumes that stay. If another user created the containers, they may hold the only copy. */
 async function saveSecrets(
-  { env, engine }: { readonly env: NodeJS.ProcessEnv; readonly engine: Engine },
-  project: ComposeProject,
+  env: NodeJS.ProcessEnv,
+  engine: Engine,
+  { file, name: project, variables: given }: ComposeProject,
   containers: readonly ContainerDetails[],
   volumes: readonly string[],
 ): Promise<void> {
-  if (!project.own) return;
-  await ensureSecrets({
-    file: project.file,
-    project: project.name,
-    env,
-    engine,
-    given: project.variables,
-    containers,
-    volumes: async () => volumes,
-  }).catch((error: unknown) => {
-    if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
-  });
+  await ensureSecrets({ file, project, env, engine, given, containers, volumes: async () => volumes }).catch(
+    (error) => {
+      if (!(error instanceof StackError)) throw error; // a StackError means they are already lost; `up` reports that
+    },
+  );
 }
 
-type Resources = {
-  readonly containers: readonly string[];
-  readonly networks: readonly string[];
-  readonly volumes: readonly string[];
-};
+type Resources = Readonly<Record<'containers' | 'networks' | 'volumes', readonly string[]>>;
 
 const listTimeoutMs = 30_000;
 
-async function listResources(
-  cli: RunSubprocess,
-  project: string,
-  ...extraFilters: readonly string[]
-): Promise<Resources> {
+async function listResources(cli: RunSubprocess, project: string, ...extraFilters: string[]): Promise<Resources> {
   const filter = [`label=com.docker.compose.project=${project}`, ...extraFilters].flatMap((one) => ['--filter', one]);
   const ids = async (argv: readonly string[]) => {
     const result = await cli([...argv, ...filter], { timeoutMs: listTimeoutMs });
@@ -174,9 +150,8 @@ function countResources({ containers, networks, volumes }: Resources, withVolume
 }
 
 function formatSummary({ containers, networks, volumes }: Resources, withVolumes: boolean): string {
-  const kept =
-    volumes.length === 0 ? '' : withVolumes ? `, ${volumes.length} volumes` : `; ${volumes.length} volumes stay`;
-  return `removed ${containers.length} containers, ${networks.length} networks${kept}`;
+  const data = volumes.length === 0 ? '' : `${withVolumes ? ',' : '; kept'} ${plural(volumes.length, 'volume')}`;
+  return `removed ${plural(containers.length, 'container')}, ${plural(networks.length, 'network')}${data}`;
 }
 
 async function removeWithCompose(
@@ -193,7 +168,7 @@ async function removeWithCompose(
     signal: options.signal,
     onLine: (line) => progress.detail(composeStep(line, project.name) ?? ''),
   });
-  if (result.exitCode !== 0) progress.note(`Compose could not (${lastLines(result, 1)}); going by the labels`);
+  if (result.exitCode !== 0) progress.note(`Compose failed (${lastLines(result, 1)}); removing by label instead`);
   return result.exitCode === 0;
 }
 
@@ -213,6 +188,7 @@ async function removeByLabels(
     if (ids.length === 0) continue;
     progress.detail(`${argv.join(' ')} (${ids.length})`);
     const result = await cli([...argv, ...ids], { signal });
-    if (result.exitCode !== 0) throw new StackError('rejected', `${argv.join(' ')} failed: ${lastLines(result, 5)}`);
+    if (result.exitCode !== 0)
+      throw new StackError('rejected.command-failed', `${argv.join(' ')} failed: ${lastLines(result, 5)}`);
   }
 }

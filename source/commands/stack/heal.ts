@@ -27,11 +27,11 @@ export async function heal(
   try {
     const onWait = (entry: JournalEntry, until: number): void => {
       const seconds = Math.ceil((until - Date.now()) / 1000);
-      stderr.write(`${entry.what} may only be on its way; waiting for it, ${seconds} s at most\n`);
+      stderr.write(`the fault "${entry.what}" may not have taken effect yet; waiting up to ${seconds} s\n`);
     };
     const done = await healJournals({ ...options, journals, which: 'all', now: Date.now, say, onWait });
     if (done === 0) say('nothing to heal');
-    else if (writing.length === 0) say(`nothing was left to undo; ${formatEntryCount(done)} taken out of the journal`);
+    else if (writing.length === 0) say(`nothing left to undo; removed ${formatEntryCount(done)} from the journal`);
     return 0;
   } catch (error) {
     if (!(error instanceof StackError)) throw error;
@@ -43,9 +43,8 @@ export async function heal(
 }
 
 /**
- * The startup check of every other command, run when `hasJournalLeftovers` finds something. Reports what a watchdog has undone
- * and, if `heal` is set, undoes faults that other processes left behind. Prints each through `say`; never throws.
- * Resolves with the entries that are still left behind.
+ * The startup check of every other command. Prints what a watchdog has undone and, if `heal` is set, undoes faults that
+ * other processes left behind. Never throws. Resolves with the entries that remain.
  */
 export async function healAtStart(
   options: HealCommandOptions & { readonly heal: boolean; readonly say: (line: string) => void },
@@ -83,14 +82,11 @@ function journalsOf({ env, project }: HealCommandOptions): readonly Journal[] {
   return listAllJournals(env).filter((journal) => project === null || journal.project === project);
 }
 
-async function takeWatchdogMessages(
-  { env }: HealCommandOptions,
-  journals: readonly Journal[],
-): Promise<readonly string[]> {
+async function takeWatchdogMessages({ env }: HealCommandOptions, journals: readonly Journal[]): Promise<string[]> {
   const healed = await Promise.all(journals.map(({ project }) => takeHealedRecords(env, project)));
   return healed
     .flat()
-    .map(({ at, project, text }) => `healed in "${project}" at ${formatTime(at)} by the dead-man: ${text}`);
+    .map(({ at, project, text }) => `healed in "${project}" at ${formatTime(at)} by the watchdog: ${text}`);
 }
 
 /** Formats local time, with the date if it is not today. */
@@ -100,4 +96,4 @@ function formatTime(at: number): string {
   return `${today ? '' : `${time.toDateString()} `}${time.toTimeString().slice(0, 5)}`;
 }
 
-const formatEntryCount = (entries: number) => (entries === 1 ? 'one entry' : `${entries} entries`);
+const formatEntryCount = (entries: number) => (entries === 1 ? '1 entry' : `${entries} entries`);

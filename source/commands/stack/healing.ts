@@ -2,7 +2,7 @@ import process from 'node:process';
 import { StackError } from '../../base/errors.ts';
 import { sslVariables } from '../../base/ssl-modes.ts';
 import { warnOnce } from '../../base/warnings.ts';
-import type { ApplyUndo } from '../../drills/journal/heal.ts';
+import type { HealOptions } from '../../drills/journal/heal.ts';
 import { createUndoHandler } from '../../drills/journal/undo-dispatcher.ts';
 import { isShipped } from '../../engine/compose/shipped.ts';
 import { connectEngine } from '../../engine/connect.ts';
@@ -11,10 +11,7 @@ import { survey } from '../../systems/find/survey.ts';
 import type { JournalEntry } from '../../systems/kit/drills/types.ts';
 
 /** Returns the dependencies for undoing faults. They connect only when used. */
-export function createHealDependencies(env: NodeJS.ProcessEnv): {
-  readonly connect: (host: string | null) => Promise<Engine>;
-  readonly mend: ApplyUndo;
-} {
+export function createHealDependencies(env: NodeJS.ProcessEnv): Pick<HealOptions, 'connect' | 'mend'> {
   return {
     connect: (host) => connectEngine({ host, env }),
     mend: (undo, entry, engine) =>

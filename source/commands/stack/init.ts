@@ -22,11 +22,11 @@ export async function init({ flags, env, stdout }: CommandDependencies): Promise
     const project = flags.project ?? null;
     const { topology } = await survey(engine, all, { project });
     if (topology.containers.length === 0)
-      throw new StackError('precondition', 'there is no stack to write of: start it');
+      throw new StackError('precondition.no-stack', 'no stack found: start the stack, then run init again');
     const { path, text } = buildProjectFile(topology, all);
     await writeFile(path, text, { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
-      const why = cause.code === 'EEXIST' ? 'is there already' : 'cannot be written';
-      throw new StackError('precondition', `${path} ${why}`, cause.code === 'EEXIST' ? {} : { cause });
+      if (cause.code === 'EEXIST') throw new StackError('precondition.file-exists', `${path} already exists`);
+      throw new StackError('precondition.cannot-write', `cannot write ${path}`, { cause });
     });
     await stdout.write(`${path}\n`);
     return 0;
@@ -44,8 +44,8 @@ export function buildProjectFile(
   const details = all.filter(({ container }) => own.has(container.id));
   const folder = composeFolderOf(details.filter((each) => !usesCurrentFolder(each))) ?? process.cwd();
   if (isInsidePackage(folder)) {
-    const reason = 'it is inside the installed package, which an update replaces';
-    throw new StackError('precondition', `cannot write to ${folder}: ${reason}; run init in a directory of your own`);
+    const reason = 'it is inside the installed package, which an update replaces; run init in your own directory';
+    throw new StackError('precondition.inside-package', `cannot write to ${folder}: ${reason}`);
   }
   const services = new Map(containers.map(({ service, name, role }) => [service ?? name, role]));
   // Comment out unrecognized services, so that discovery can still identify them later.
@@ -74,9 +74,9 @@ function schemaLine(folder: string): string {
 const renderProjectFile = (
   services: string,
 ): string => `# Written by paws-top init. Settings in this file override auto-discovery; you can delete entries that are correct.
-# With a port, and a password from the environment: { system: redis, port: 6380, password: $CACHE_PASSWORD }
+# To set a port, and read a password from the environment: { system: redis, port: 6380, password: $CACHE_PASSWORD }
 services:
 ${services}
-# Members without a container, by the name of their system:
+# List members that have no container under the name of their system:
 # patroni: { members: ["10.0.0.1:8008"], postgres: { user: postgres, password: $PGPASSWORD } }
 `;

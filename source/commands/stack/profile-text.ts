@@ -2,10 +2,7 @@ import type { ProfilePlan } from '../../actions/profile/types.ts';
 import { bytes } from '../../base/format.ts';
 import { hangingIndent, joinBlocks, type TextOptions } from '../../text/plain-table.ts';
 
-/**
- * Formats a plan for `paws-top profile`: the current and target profiles, the effects, then each step with its exact
- * request or command. The text ends with a newline.
- */
+/** Formats a profile change: its effects, then each step with its exact request or command. Ends with a newline. */
 export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): string {
   const width = Math.max(40, options.width);
   const from = plan.from === null ? '' : `${plan.from} → `;
@@ -14,15 +11,14 @@ export function formatProfilePlan(plan: ProfilePlan, options: TextOptions): stri
     // Not wrapped, so that it can be copied.
     ...(literal === '' ? [] : [`       ${literal}`]),
   ]);
+  const bullet = (text: string) => hangingIndent('  - ', text, width);
   const lines = [
-    plan.from === plan.to && plan.steps.length === 0 ? `${plan.to} is whole: nothing to do` : `${from}${plan.to}`,
-    ...[...plan.effects, formatMemory(plan.memory), ...plan.unknown]
-      .filter((text) => text !== '')
-      .flatMap((text) => hangingIndent('  - ', text, width)),
+    plan.from === plan.to && plan.steps.length === 0
+      ? `profile ${plan.to} is already active: nothing to do`
+      : `${from}${plan.to}`,
+    ...[...plan.effects, formatMemory(plan.memory), ...plan.unknown].filter((text) => text !== '').flatMap(bullet),
     ...(steps.length === 0 ? [] : ['steps', ...steps]),
-    ...(plan.missing.length === 0
-      ? []
-      : ['not now', ...plan.missing.flatMap((text) => hangingIndent('  - ', text, width))]),
+    ...(plan.missing.length === 0 ? [] : ['cannot run now', ...plan.missing.flatMap(bullet)]),
   ];
   return `${joinBlocks([lines], options)}\n`;
 }
@@ -33,5 +29,5 @@ function formatMemory({ needsBytes, freesBytes, measured, availableBytes }: Prof
     ...(freesBytes > 0 ? [`frees ${bytes(freesBytes)}`] : []),
   ];
   if (parts.length === 0) return '';
-  return `memory: ${parts.join(', ')}${availableBytes === null ? '' : `; this machine has ${bytes(availableBytes)} left`}`;
+  return `memory: ${parts.join(', ')}${availableBytes === null ? '' : `; this machine has ${bytes(availableBytes)} available`}`;
 }

@@ -1,7 +1,7 @@
 import process from 'node:process';
 import { runProfile } from '../../actions/profile/run.ts';
 import type { ProfilePlan } from '../../actions/profile/types.ts';
-import { StackError } from '../../base/errors.ts';
+import { type ErrorCode, StackError } from '../../base/errors.ts';
 import { profilesOf } from '../../engine/compose/compose-file.ts';
 import { requireProfile } from '../../engine/compose/compose-roster.ts';
 import type { ProfileStep } from '../../systems/kit/actions/scale-down.ts';
@@ -12,7 +12,7 @@ import { untilAborted } from '../until-aborted.ts';
 import { waitForReadyPlan } from './profile-ready.ts';
 import { formatProfilePlan } from './profile-text.ts';
 import { createProgress } from './progress.ts';
-import { openProjectDependencies, resolveProjectName } from './with-project.ts';
+import { openProjectDependencies } from './with-project.ts';
 
 /** How long to wait for temporary blockers to clear, such as members that respond a little late. */
 const readyTimeoutMs = 10_000;
@@ -27,36 +27,30 @@ export async function profile(context: CommandDependencies): Promise<number> {
   const signal = flags.dryRun ? new AbortController().signal : context.interrupted();
   let close: () => unknown = () => {};
   try {
-    const opened = await untilAborted(signal, async () =>
-      openProjectDependencies(context, await resolveProjectName(context)),
-    );
+    const opened = await untilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
     const { means } = opened;
     const { file } = (await means.compose()).project;
     const [wanted] = words;
-    if (wanted === undefined) throw new StackError('usage', `say which profile: ${profilesOf(file).join(', ')}`);
+    if (wanted === undefined)
+      throw new StackError('usage.missing-argument', `profile requires a NAME: ${profilesOf(file).join(', ')}`);
     requireProfile(file, wanted);
     const say = (text: string) => void context.stderr.write(`${text}\n`);
-    const look = () =>
+    const makePlan = () =>
       untilAborted(signal, () => waitForReadyPlan(means, wanted, { patienceMs: readyTimeoutMs, signal, say }));
-    const plan = await look();
+    const plan = await makePlan();
     // Outside a dry run, blockers are reported as an error instead of as part of the plan.
     if (!flags.json) await stdout.write(formatProfilePlan(flags.dryRun ? plan : { ...plan, missing: [] }, stdout));
     if (flags.dryRun) {
       if (flags.json) await stdout.write(`${JSON.stringify({ schema: 1, plan }, null, 2)}\n`);
       return plan.missing.length === 0 ? 0 : 1;
     }
-    return await applyProfileChange({
-      ...context,
-      confirm: createTerminalPrompt(process.stdin, process.stderr, signal),
-      means,
-      plan,
-      look,
-      signal,
-    });
+    const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
+    return await applyProfileChange({ ...context, confirm, means, plan, makePlan, signal });
   } catch (error) {
-    if (signal.aborted) return reportInterrupted(context);
-    throw error;
+    if (!signal.aborted) throw error;
+    context.stderr.write('interrupted; nothing was changed\n');
+    return 130;
   } finally {
     await close();
   }
@@ -65,8 +59,7 @@ export async function profile(context: CommandDependencies): Promise<number> {
 type ProfileChangeContext = CommandDependencies & {
   readonly means: ActionDependencies;
   readonly plan: ProfilePlan;
-  /** Recomputes the plan from the current state. */
-  readonly look: () => Promise<ProfilePlan>;
+  readonly makePlan: () => Promise<ProfilePlan>;
   readonly confirm: Confirm;
   readonly signal: AbortSignal;
 };
@@ -75,21 +68,29 @@ type StepTiming = Pick<ProfileStep, 'kind' | 'names' | 'text'> & { readonly ms: 
 async function applyProfileChange(context: ProfileChangeContext): Promise<number> {
   const { flags, plan, stdout, stderr, signal } = context;
   const timings: StepTiming[] = [];
-  const end = async (code: number, why: string | null): Promise<number> => {
-    const result = { schema: 1, plan, done: code === 0, why, steps: timings };
+  const printResult = async (why: string | null, code: ErrorCode | null): Promise<void> => {
+    const result = { schema: 1, plan, done: why === null, why, code, steps: timings };
     if (flags.json) await stdout.write(`${JSON.stringify(result, null, 2)}\n`);
-    else if (why !== null) stderr.write(`${why}\n`);
-    return code;
   };
-  if (plan.missing.length > 0) return end(1, plan.missing.join('\n'));
-  if (plan.steps.length === 0) return end(0, null);
-  if (!(await confirmChange(context))) return end(signal.aborted ? 130 : 1, 'nothing was done');
+  const succeed = () => printResult(null, null).then(() => 0);
+  const fail = async (code: ErrorCode, why: string, exitCode = 1): Promise<number> => {
+    await printResult(why, code);
+    if (flags.json) await context.printError(new StackError(code, why));
+    else stderr.write(`${why}\n`);
+    return exitCode;
+  };
+  if (plan.missing.length > 0) return fail('precondition.profile-blocked', plan.missing.join('\n'));
+  if (plan.steps.length === 0) return succeed();
   if (!flags.yes) {
-    const now = await context.look();
-    if (now.missing.length > 0) return end(1, now.missing.join('\n'));
-    if (JSON.stringify(now.steps) !== JSON.stringify(plan.steps)) {
-      return end(1, 'the stack has changed since, and with it these steps: nothing was done; look again');
-    }
+    if (!(await confirmChange(context)))
+      return fail('precondition.not-confirmed', 'cancelled; nothing was changed', signal.aborted ? 130 : 1);
+    const now = await context.makePlan();
+    if (now.missing.length > 0) return fail('precondition.profile-blocked', now.missing.join('\n'));
+    if (JSON.stringify(now.steps) !== JSON.stringify(plan.steps))
+      return fail(
+        'precondition.plan-changed',
+        'the plan is out of date, so nothing was changed; run the command again',
+      );
   }
   const progress = createProgress({ output: stderr, env: context.env, color: context.color });
   let step: { readonly now: ProfileStep; readonly since: number } | null = null;
@@ -114,27 +115,20 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     });
     finish();
     progress.close('done');
-    return await end(0, null);
+    return await succeed();
   } catch (error) {
     progress.close('failed');
-    if (signal.aborted) {
-      await end(130, `interrupted; \`paws-top profile ${plan.to}\` goes on from here`);
-      return 130;
-    }
+    const hint = `run \`paws-top profile ${plan.to}\` again to continue`;
+    if (signal.aborted) return await fail('precondition.interrupted', `interrupted; ${hint}`, 130);
     if (!(error instanceof StackError) || error.kind === 'no-engine') throw error;
-    return await end(1, `${error.message}\nstopped there; \`paws-top profile ${plan.to}\` goes on from here`);
+    return await fail(error.code, `${error.message}\nthe change is incomplete; ${hint}`);
   }
 }
 
-/** Asks the user to confirm, unless --yes is set. @throws StackError `usage` if there is no terminal to prompt on */
-async function confirmChange({ flags, plan, confirm }: ProfileChangeContext): Promise<boolean> {
-  if (flags.yes) return true;
-  if (confirm === null) throw new StackError('usage', 'without a terminal to ask, a change of profile needs --yes');
+/** @throws StackError `usage` if there is no terminal to prompt on */
+async function confirmChange({ plan, confirm }: ProfileChangeContext): Promise<boolean> {
+  if (confirm === null)
+    throw new StackError('usage.confirmation-required', 'changing the profile without a terminal requires --yes');
   const answer = await confirm(`Change the profile to ${plan.to}? [y/N] `);
   return /^y(es)?$/i.test(answer.trim());
-}
-
-function reportInterrupted({ stderr }: CommandDependencies): number {
-  stderr.write('interrupted; nothing was done\n');
-  return 130;
 }

@@ -97,6 +97,5 @@ const ascii = { good: '+', busy: '.', bad: 'x', spinner: [...'|/-\\'] };
 
 /** Truncates to `room` characters. Assumes that each character is one column wide. */
 function truncate(text: string, room: number): string {
-  const line = text.replaceAll(/\s+/g, ' ');
-  return line.length <= room ? line : line.slice(0, Math.max(0, room));
+  return text.replaceAll(/\s+/g, ' ').slice(0, Math.max(0, room));
 }

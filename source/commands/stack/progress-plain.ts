@@ -1,4 +1,3 @@
-/** The stream that progress is written to: a terminal, a file or a test double. */
 export type ProgressOutput = {
   write(text: string): unknown;
   readonly isTTY?: boolean | undefined;

@@ -16,41 +16,40 @@ import { withProject } from './with-project.ts';
 export async function restore(context: CommandDependencies): Promise<number> {
   const { flags, words, stdout, stderr, env, color } = context;
   const [file] = words;
-  if (file === undefined) throw new StackError('usage', 'say which file: paws-top restore FILE');
+  if (file === undefined) throw new StackError('usage.missing-argument', 'restore requires a backup FILE to read');
   const signal = context.interrupted();
   const confirm = createTerminalPrompt(process.stdin, process.stderr, signal);
-  if (confirm === null && !flags.yes) throw new StackError('usage', 'without a terminal to ask, a restore needs --yes');
+  if (confirm === null && !flags.yes)
+    throw new StackError('usage.confirmation-required', 'restoring without a terminal requires --yes');
   const { system, from, check, restore: createAction } = await loadDumpOperations();
   try {
     await untilAborted(signal, () => check(file, signal));
   } catch (error) {
     if (!signal.aborted) throw error;
-    stderr.write('interrupted: nothing was changed\n');
+    stderr.write('interrupted; nothing was changed\n');
     return 130;
   }
   const restoreAction = createAction(flags.inPlace);
   return withProject(context, signal, async (means) => {
     await from(means);
     const seen = means.seen();
-    if (seen === null) throw new StackError('precondition', `there is no stack "${means.project}"`);
+    if (seen === null) throw new StackError('precondition.no-stack', `stack "${means.project}" not found`);
     const target = { name: system, system, member: null, container: null };
     const actionInput: ActionContext = { targets: [target], input: file, seen, means };
     const obstacle = restoreAction.unavailable(target, seen);
-    if (obstacle !== null) throw new StackError('precondition', `not now: ${obstacle}`);
+    if (obstacle !== null) throw new StackError('precondition.action-unavailable', `cannot restore now: ${obstacle}`);
     const { effects, refused, choices } = await untilAborted(signal, () => restoreAction.preview(actionInput));
-    if (refused !== null) throw new StackError('precondition', refused);
+    if (refused !== null) throw new StackError('precondition.action-refused', refused);
     await stdout.write(`${effects.join('\n')}\n`);
     const isInPlace = choices.includes(inPlaceChoice);
     if (isInPlace && flags.yes && !flags.inPlace) {
-      throw new StackError(
-        'precondition',
-        'nothing was changed: --yes alone does not drop the old data first; add --in-place',
-      );
+      const message = 'this restore must drop the old data first, which requires --in-place; nothing was changed';
+      throw new StackError('precondition.in-place-required', message);
     }
     if (!flags.yes && confirm !== null) {
-      const typed = await confirm(`Type ${means.project} to ${isInPlace ? inPlaceChoice.label : 'do it'}: `);
+      const typed = await confirm(`Type ${means.project} to ${isInPlace ? inPlaceChoice.label : 'confirm'}: `);
       if (typed.trim() !== means.project) {
-        stderr.write('nothing was done\n');
+        stderr.write('cancelled; nothing was changed\n');
         return signal.aborted ? 130 : 1;
       }
     }

@@ -1,4 +1,5 @@
 import { type DepartingContainer, removeServices, sortInRemovalOrder } from '../../actions/profile/leave-remove.ts';
+import { plural } from '../../base/format.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
@@ -7,7 +8,6 @@ import { recognise } from '../../systems/find/recognise.ts';
 import type { Progress } from './progress.ts';
 import type { LeadershipMover } from './up-move.ts';
 
-/** A container to be removed, and whether it is running. */
 export type LeavingContainer = DepartingContainer & { readonly runs: boolean };
 
 /** Returns the containers of services that are in the Compose file but not in the target profile, in removal order. */
@@ -43,9 +43,9 @@ export async function removeLeavingContainers(options: {
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {
   const { setup, project, profile, progress, leaving, mover, signal } = options;
-  progress.step('leave');
+  progress.step('remove');
   const names = leaving.map(({ service }) => service);
-  progress.note(`${names.join(', ')} leave the profile: containers are removed, volumes stay`);
+  progress.note(`removing containers that are not in the profile (volumes are kept): ${names.join(', ')}`);
   if (leaving.some(({ role, runs }) => runs && role !== null && role !== 'backend')) {
     await mover.change(project.name, profile ?? '');
   } else {
@@ -53,5 +53,5 @@ export async function removeLeavingContainers(options: {
     const onRemove = (service: string) => progress.detail(`${service} (${++at} of ${leaving.length})`);
     await removeServices({ cli: setup.cli, leavers: leaving, onRemove, signal });
   }
-  progress.done(`${leaving.length} removed`);
+  progress.done(`removed ${plural(leaving.length, 'container')}`);
 }

@@ -28,15 +28,12 @@ const patienceMs = 60_000;
 const settleTimeoutMs = 15_000;
 
 /** Creates the helper that moves leadership for a command that may be interrupted at any time. */
-export function createLeadershipMover({
-  openMeans,
-  progress,
-  signal = new AbortController().signal,
-}: {
+export function createLeadershipMover(options: {
   readonly openMeans: OpenActionDependencies;
   readonly progress: Progress;
   readonly signal?: AbortSignal | undefined;
 }): LeadershipMover {
+  const { openMeans, progress, signal = new AbortController().signal } = options;
   let inFlight: Promise<unknown> = Promise.resolve();
 
   /** Runs `use` to completion and closes its connections, even if the caller has stopped waiting. */
@@ -60,34 +57,28 @@ export function createLeadershipMover({
         const systems = await loadOperableSystems();
         const findBlocker = () => {
           const state = means.seen();
-          if (state === null) return 'nothing is seen of it';
+          if (state === null) return 'the state of the stack is unknown';
           const { moves, missing } = planLeadershipMoves(systems, state, staying);
           const late = moves.find(({ ready }) => !ready);
-          return missing[0] ?? (late === undefined ? null : `${late.to} can't take over from ${late.from} yet`);
+          return missing[0] ?? (late === undefined ? null : `${late.to} cannot take over from ${late.from} yet`);
         };
-        progress.detail('looking who leads');
+        progress.detail('finding the current leaders');
         await means
-          .until(() => findBlocker() === null, { deadlineMs: pollTimeoutMs, what: 'a look', signal })
+          .until(() => findBlocker() === null, { deadlineMs: pollTimeoutMs, what: 'the next poll', signal })
           .catch((error: unknown) => {
             if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
-            throw new StackError('precondition', findBlocker() ?? error.message, { cause: error });
+            throw new StackError('precondition.no-candidate', findBlocker() ?? error.message, { cause: error });
           });
         return (await moveLeadership({ means, staying, say: progress.note, signal })).length;
       }),
     change: (project, profile) =>
       withDependencies(project, async (means) => {
-        progress.detail('looking who leads');
+        progress.detail('finding the current leaders');
         const plan = await waitForReadyPlan(means, profile, { patienceMs, signal, say: progress.note });
         signal.throwIfAborted();
-        if (plan.missing.length > 0) throw new StackError('precondition', plan.missing.join('\n'));
-        await runProfile({
-          means,
-          plan,
-          signal,
-          say: progress.note,
-          onStep: ({ text }) => progress.detail(text),
-          onDetail: progress.detail,
-        });
+        if (plan.missing.length > 0) throw new StackError('precondition.profile-blocked', plan.missing.join('\n'));
+        const { note: say, detail: onDetail } = progress;
+        await runProfile({ means, plan, signal, say, onDetail, onStep: ({ text }) => onDetail(text) });
       }),
     async settled() {
       const { promise: late, resolve } = Promise.withResolvers<void>();

@@ -51,7 +51,7 @@ export async function createExtraServiceFinder(
     const runningServices = await running();
     const missing = needed.services.filter((service) => !runningServices.has(service));
     if (needed.why !== null && needed.services.length === 0) progress.note(needed.why);
-    if (missing.length > 0) progress.note(`${needed.why}: starting ${list(missing)} too, for a while`);
+    if (missing.length > 0) progress.note(`${needed.why}; temporarily starting ${list(missing)} as well`);
     return missing;
   }
 

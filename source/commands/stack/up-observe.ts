@@ -26,15 +26,11 @@ export async function startObservability(prepared: UpContext): Promise<boolean> 
   progress.step('observe');
   const profiles = (await hasGrafana(prepared)) ? ['grafana'] : [];
   const services = servicesOfProfiles(project.file, profiles);
-  const portConflicts = await findPortConflicts({
-    project,
-    services,
-    containers: await retryOnce(engine.list),
-    local: engine.local,
-  });
+  const containers = await retryOnce(engine.list);
+  const portConflicts = await findPortConflicts({ project, services, containers, local: engine.local });
   if (portConflicts.length > 0)
-    throw new StackError('precondition', portConflicts.map(({ message }) => message).join('\n'));
-  progress.done('nothing in the way');
+    throw new StackError('precondition.port-in-use', portConflicts.map(({ message }) => message).join('\n'));
+  progress.done('no port conflicts');
 
   // If the engine runs in a virtual machine, its host-gateway points to this host's loopback address instead.
   const gateway = `${stack.variables.PAWS_SUBNET_PREFIX}.0.1`;
@@ -44,59 +40,40 @@ export async function startObservability(prepared: UpContext): Promise<boolean> 
   const variables = { PAWS_PROJECT: stack.name, ...(isLocalGateway ? { PAWS_WATCHER_ADDRESS: gateway } : {}) };
   const compose = createComposeRunner(
     (argv, options) => setup.run(argv, { ...options, env: { ...variables, ...options?.env } }),
-    {
-      command: setup.compose.command,
-      project,
-      env,
-      profiles,
-    },
+    { command: setup.compose.command, project, env, profiles },
   );
   const outdated = (await imageStates({ project, services, cli })).filter(({ state }) => state !== 'current');
   if (outdated.length > 0) await buildStackImages(prepared, compose, outdated, null);
 
   progress.step('start');
-  await startContainers(compose, ['up', '--detach', '--no-build'], {
-    project: project.name,
-    signal,
-    onDetail: progress.detail,
-  });
-  const pid = await startWatcher({
-    env,
-    project: stack.name,
-    host: engine.address,
-    address: isLocalGateway ? gateway : '127.0.0.1',
-  });
+  const onDetail = progress.detail;
+  await startContainers(compose, ['up', '--detach', '--no-build'], { project: project.name, signal, onDetail });
+  const address = isLocalGateway ? gateway : '127.0.0.1';
+  const pid = await startWatcher({ env, project: stack.name, host: engine.address, address });
   progress.done(`${services.length} containers, and paws-top metrics as process ${pid}`);
   if (!(await awaitHealth({ engine, cli, project, services, progress, stderr: prepared.stderr, signal }))) return false;
 
   const own = (await retryOnce(engine.list)).filter(({ container }) => container.project === project.name);
   const usage = await engine.usage().sample(own.map(({ container, pid }) => ({ id: container.id, pid })));
-  const used = megabytes([...usage.values()].map((one) => (one instanceof Error ? null : one.memoryBytes)));
-  const limit = megabytes(services.map(({ memoryLimitBytes }) => memoryLimitBytes));
+  const used = mebibytes([...usage.values()].map((one) => (one instanceof Error ? null : one.memoryBytes)));
+  const limit = mebibytes(services.map(({ memoryLimitBytes }) => memoryLimitBytes));
   const urlLines = services.flatMap(({ name, ports }) =>
     ports.map(({ hostPort }) => `  ${name}: http://127.0.0.1:${hostPort}\n`),
   );
   prepared.stderr.write(
-    `observe is up: ${services.length} containers with ${used} MB of memory, ${limit} MB at most\n${urlLines.join('')}`,
+    `observe is up: ${services.length} containers use ${used} MiB of memory (limit: ${limit} MiB)\n${urlLines.join('')}`,
   );
   return true;
 }
 
-const megabytes = (sizes: readonly (number | null)[]): number =>
+const mebibytes = (sizes: readonly (number | null)[]): number =>
   Math.round(sizes.reduce<number>((sum, size) => sum + (size ?? 0), 0) / 2 ** 20);
 
 /** Opens the Compose project of observe.yaml with the stack's settings and secrets. */
-function openObserverProject(
-  { name, folder, envFiles }: ComposeProject,
-  env: NodeJS.ProcessEnv,
-): Promise<ComposeProject> {
-  const path = join(folder, 'observe.yaml');
-  const composeFile = {
-    path,
-    folder,
-    overrides: [],
-    envFiles: [...envFiles, secretsFile(env, name)].filter(existsSync),
-  };
+function openObserverProject(stack: ComposeProject, env: NodeJS.ProcessEnv): Promise<ComposeProject> {
+  const { name, folder } = stack;
+  const envFiles = [...stack.envFiles, secretsFile(env, name)].filter(existsSync);
+  const composeFile = { path: join(folder, 'observe.yaml'), folder, overrides: [], envFiles };
   return openComposeProject({ project: observeProjectOf(name), composeFile, env });
 }
 
@@ -107,8 +84,10 @@ async function hasGrafana({ project, setup: { cli }, progress, signal }: UpConte
     progress.detail(`pulling ${image}`);
     const pulled = await cli(['pull', image], { signal, timeoutMs: pullTimeoutMs });
     if (pulled.exitCode === 0) return true;
-    progress.note(`${image} cannot be pulled: ${sanitizeLine(lastLines(pulled, 1))}`);
+    progress.note(`cannot pull ${image}: ${sanitizeLine(lastLines(pulled, 1))}`);
   }
-  progress.note(`without Grafana; dashboards for your own are in ${join(project.folder, 'grafana', 'dashboards')}`);
+  progress.note(
+    `skipping Grafana; to use your own, import the dashboards in ${join(project.folder, 'grafana', 'dashboards')}`,
+  );
   return false;
 }

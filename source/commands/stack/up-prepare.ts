@@ -14,7 +14,7 @@ import type { ComposeService } from '../../engine/compose/compose-file.ts';
 import { buildImages, type ImageState } from '../../engine/compose/images.ts';
 import { preflight } from '../../engine/compose/preflight.ts';
 import { type EngineNetwork, parseNetworks } from '../../engine/compose/preflight-network.ts';
-import { ensureSecrets } from '../../engine/compose/secrets.ts';
+import { ensureSecrets, type SecretsSource } from '../../engine/compose/secrets.ts';
 import { createRun, type RunSubprocess } from '../../engine/run.ts';
 import type { EngineSetup } from '../../engine/setup/setup.ts';
 import { readMachine, withSystemPath } from '../../engine/setup/setup-machine.ts';
@@ -46,7 +46,7 @@ export async function runUpPreflight(
   const { project, progress, setup } = context;
   const containers = await retryOnce(setup.engine.list);
   if (containers.some(({ container }) => container.project === project.name && setup.engine.swarm?.has(container.id))) {
-    throw new StackError('precondition', `"${project.name}" is a stack of Swarm: add --swarm`);
+    throw new StackError('precondition.swarm-stack', `"${project.name}" is a Swarm stack: add --swarm`);
   }
   if (project.own) {
     const source = await ensureSecrets({
@@ -58,7 +58,7 @@ export async function runUpPreflight(
       containers: containers.filter(({ container }) => container.project === project.name),
       volumes: async () => [...(await volumesOf(setup.cli, project.name)).values()],
     });
-    if (source !== 'kept') progress.note(`passwords ${source}, kept in ${stateDir(context.env, project.name)}`);
+    if (source !== 'kept') progress.note(secretsNote(source, stateDir(context.env, project.name)));
   }
   const [networks, info] = await Promise.all([
     networksOf(setup),
@@ -84,7 +84,7 @@ export async function runUpPreflight(
   }
   if (setup.engine.local) await clearStaleRules(context);
   if (findings.length === 0) {
-    progress.done('nothing in the way');
+    progress.done('no problems found');
     return true;
   }
   progress.close('failed');
@@ -92,16 +92,24 @@ export async function runUpPreflight(
   return false;
 }
 
+function secretsNote(source: Exclude<SecretsSource, 'kept'>, folder: string): string {
+  if (source === 'none-needed') return 'no passwords need to be generated';
+  const origin = {
+    made: 'generated passwords',
+    completed: 'added missing passwords',
+    recovered: 'recovered passwords',
+  };
+  return `${origin[source]} and saved them in ${folder}`;
+}
+
 /** Removes stale NAT rules. Failure is only reported: the stack still runs with them, though less well. */
 async function clearStaleRules({ project, progress, setup }: UpContext): Promise<void> {
-  const rules = await readStaleRules(
-    setup.run,
-    project.file.subnets.map(({ cidr }) => cidr),
-  );
+  const subnets = project.file.subnets.map(({ cidr }) => cidr);
+  const rules = await readStaleRules(setup.run, subnets);
   if (rules === null || rules.length === 0) return;
   const failure = await removeStaleRules(setup.run, rules);
-  const what = `${plural(rules.length, 'address rewriting rule')} of networks that are gone`;
-  progress.note(failure === null ? `removed ${what}` : `${what} cannot be removed: ${failure}`);
+  const what = `${plural(rules.length, 'NAT rule')} left by deleted networks`;
+  progress.note(failure === null ? `removed ${what}` : `cannot remove ${what}: ${failure}`);
 }
 
 /**
@@ -126,7 +134,7 @@ export function prepareBaseTreeEarly(options: {
       const { note: say, detail: onDetail } = line;
       tree = startRootfsBuild({ run, machine: readMachine(env), workFolder, say, onDetail, signal });
       tree.archive.then(
-        () => line.done('a minimal Debian for the images'),
+        () => line.done('built a minimal Debian system for the images'),
         () => line.done(''), // the error is reported where the archive is awaited
       );
     },
@@ -160,20 +168,16 @@ export async function buildStackImages(
   progress.step('images');
   for (const state of ['stale', 'missing'] as const) {
     const names = images.filter((image) => image.state === state).map(({ name }) => name);
-    const why = state === 'stale' ? 'made from other files than there are now' : 'missing';
-    if (names.length > 0) progress.note(`${names.join(', ')} ${names.length === 1 ? 'is' : 'are'} ${why}: building`);
+    const reason = state === 'stale' ? 'source files have changed' : 'missing';
+    if (names.length > 0) progress.note(`building ${names.join(', ')} (${reason})`);
   }
   const atOnce = !/^(0|false)$/i.test(env.DOCKER_BUILDKIT ?? '') && (await setup.engine.version()).startsWith('Docker');
   await buildImages({ project, images, compose, baseImage, atOnce, env, signal, onStep: progress.detail });
   await removed;
-  progress.done(`${images.length} built`);
+  progress.done(`built ${plural(images.length, 'image')}`);
 }
 
 async function networksOf({ cli }: EngineSetup): Promise<EngineNetwork[]> {
-  const ids = splitOnWhitespace((await cli(['network', 'ls', '--quiet'])).stdout);
+  const ids = (await cli(['network', 'ls', '--quiet'])).stdout.split(/\s+/).filter(Boolean);
   return parseNetworks((await cli(['network', 'inspect', ...ids])).stdout);
-}
-
-function splitOnWhitespace(text: string): string[] {
-  return text.split(/\s+/).filter(Boolean);
 }

@@ -36,9 +36,7 @@ export async function moveLeadersBeforeRecreate(options: {
   const recreated = running.filter(({ name }) => names.includes(name));
   if (recreated.length === 0) return;
   const serviceList = list(recreated.map(({ service }) => service));
-  progress.note(
-    `${serviceList} ${recreated.length === 1 ? 'is' : 'are'} made anew: the compose file or the image has changed`,
-  );
+  progress.note(`recreating ${serviceList}: the compose file or the image has changed`);
   const staying = running.filter((each) => !recreated.includes(each));
   const movableSystems = (await loadOperableSystems()).filter(({ leaving }) => leaving?.move !== undefined);
   const roles = movableSystems
@@ -46,10 +44,10 @@ export async function moveLeadersBeforeRecreate(options: {
     .filter((role) => recreated.some((each) => each.role === role));
   const rolesWithoutCandidate = roles.filter((role) => !staying.some((each) => each.role === role));
   if (rolesWithoutCandidate.length > 0)
-    progress.note(`no member of ${list(rolesWithoutCandidate)} stays to lead meanwhile: who writes there waits`);
+    progress.note(`expect downtime for ${list(rolesWithoutCandidate)}: all running members are being recreated`);
   if (rolesWithoutCandidate.length === roles.length) return;
   await mover.move(project.name, new Set(staying.map(({ service }) => service))).catch((error: unknown) => {
     if (!(error instanceof StackError)) throw error;
-    progress.note(`leadership does not move first: ${error.message}`);
+    progress.note(`continuing without a switchover: ${error.message}`);
   });
 }

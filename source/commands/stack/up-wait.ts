@@ -38,7 +38,6 @@ export type HealthWaitOptions = {
   readonly ready?: ReadinessCheck | undefined;
   readonly deadlineMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The polling interval, in ms. */
   readonly intervalMs?: number;
 };
 
@@ -50,7 +49,8 @@ export async function awaitHealth(options: HealthWaitOptions): Promise<boolean> 
   progress.step('health');
   for (;;) {
     signal?.throwIfAborted();
-    const listing = await tryListContainers(engine);
+    // An engine under load may time out once and then respond.
+    const listing = await engine.list().catch((error) => (error instanceof StackError ? error : Promise.reject(error)));
     if (listing instanceof StackError) {
       if (hasTimedOut()) throw listing;
       progress.detail(listing.message);
@@ -69,25 +69,12 @@ export async function awaitHealth(options: HealthWaitOptions): Promise<boolean> 
     }
     if (hasTimedOut()) {
       progress.close('failed');
-      options.stderr.write(
-        `not healthy after ${formatElapsed(deadlineMs)}\n${lines.map((line) => `  ${line}\n`).join('')}`,
-      );
+      const reasons = lines.map((line) => `  ${line}\n`).join('');
+      options.stderr.write(`the stack is not healthy after ${formatElapsed(deadlineMs)}\n${reasons}`);
       await printUnhealthyLogs(options, rows, containers);
       return false;
     }
     await sleep(intervalMs, undefined, signal === undefined ? {} : { signal });
-  }
-}
-
-/** Returns a failed listing's error instead of throwing: an engine under load may time out once and then respond. */
-async function tryListContainers(
-  engine: HealthWaitOptions['engine'],
-): Promise<readonly ContainerDetails[] | StackError> {
-  try {
-    return await engine.list();
-  } catch (error) {
-    if (error instanceof StackError) return error;
-    throw error;
   }
 }
 

@@ -11,6 +11,7 @@ import { withReplicaNames } from '../../engine/replicas.ts';
 import type { RunSubprocess } from '../../engine/run.ts';
 import { type EngineSetup, ensureEngine } from '../../engine/setup/setup.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
+import { conflictingFlags } from '../flags.ts';
 import { untilAborted } from '../until-aborted.ts';
 import { createProgress, type Progress, type ProgressOutput } from './progress.ts';
 import { findLeavingContainers, removeLeavingContainers } from './up-leave.ts';
@@ -20,25 +21,16 @@ import { buildStackImages, prepareBaseTreeEarly, runUpPreflight, type UpContext 
 import { moveLeadersBeforeRecreate } from './up-renew.ts';
 import { awaitHealth, projectContainersOf, type ReadinessCheck } from './up-wait.ts';
 
-export type UpOptions = {
-  /** Null means `full` for the shipped stack, and no profile for a custom Compose file. */
-  readonly profile: string | null;
+/** The options that `up` and `down` share. */
+export type StackCommandOptions = {
   readonly project: string | null;
   readonly composeFile: string | null;
   readonly host: string | null;
-  /** Whether packages may be installed. */
-  readonly install: boolean;
-  /** Also start Prometheus. */
-  readonly observe?: boolean;
   readonly env: NodeJS.ProcessEnv;
   readonly stderr: ProgressOutput;
   readonly color: boolean;
-  /** Aborted by Ctrl+C. The command then ends within a second, and the next `up` resumes the work. */
+  /** Aborted by Ctrl+C. The command then ends within a second, and the next run resumes the work. */
   readonly signal?: AbortSignal | undefined;
-  /** Decides when the stack is ready. Default: when every container is healthy. */
-  readonly ready?: ReadinessCheck | undefined;
-  /** How long to wait for readiness, in ms. */
-  readonly deadlineMs?: number | undefined;
   /** Opens the dependencies needed to move leadership to the remaining members. */
   readonly openMeans: OpenActionDependencies;
   /** Overrides for tests. */
@@ -46,21 +38,29 @@ export type UpOptions = {
   readonly run?: RunSubprocess;
 };
 
+export type UpOptions = StackCommandOptions & {
+  /** Null means `full` for the shipped stack, and no profile for a custom Compose file. */
+  readonly profile: string | null;
+  /** Whether packages may be installed. */
+  readonly install: boolean;
+  /** Also start Prometheus. */
+  readonly observe?: boolean;
+  /** Decides when the stack is ready. Default: when every container is healthy. */
+  readonly ready?: ReadinessCheck | undefined;
+  /** How long to wait for readiness. */
+  readonly deadlineMs?: number | undefined;
+};
+
 /**
  * Starts the stack (engine, secrets, preflight checks, images, containers) and waits until it is healthy. Idempotent.
- * Returns 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage` (64), `no-engine` or
- * `not-permitted` (69)
+ * Returns 0 on success, 1 on failure, 130 if interrupted. @throws StackError `usage`, `no-engine`, `not-permitted`
  */
 export async function up(options: UpOptions): Promise<number> {
   const project = await openComposeProject(options);
   const profile = options.profile ?? (project.own ? 'full' : null);
   if (profile !== null) requireProfile(project.file, profile);
-  if (options.observe && !project.own) {
-    throw new StackError(
-      'usage',
-      '--observe is for the stack that comes with paws-top; for yours there is `paws-top metrics`',
-    );
-  }
+  if (options.observe && !project.own)
+    throw conflictingFlags('--observe works only with the shipped stack; for your own stack, use `paws-top metrics`');
   const progress = createProgress({ output: options.stderr, env: options.env, color: options.color });
   const mover = createLeadershipMover({ ...options, progress });
   let engine: EngineSetup | null = null;
@@ -77,7 +77,7 @@ export async function up(options: UpOptions): Promise<number> {
     progress.close('failed');
     if (options.signal?.aborted) {
       await mover.settled();
-      options.stderr.write('interrupted; what runs keeps running, and `paws-top up` goes on from here\n');
+      options.stderr.write('interrupted; started containers keep running; run `paws-top up` again to continue\n');
       return 130;
     }
     if (!(error instanceof StackError) || !stackFailureKinds.has(error.kind)) throw error;
@@ -126,34 +126,26 @@ async function bringUp(context: BringUpContext): Promise<number> {
   const extraServiceFinder = await createExtraServiceFinder(context, services);
   const composeAllProfiles = composeWith(profilesOf(project.file));
   const temporaryServices = (await extraServiceFinder?.before()) ?? [];
-  await startServices(
-    context,
-    temporaryServices.length === 0 ? compose : composeAllProfiles,
-    services,
-    temporaryServices,
-  );
+  const firstCompose = temporaryServices.length === 0 ? compose : composeAllProfiles;
+  await startServices(context, firstCompose, services, temporaryServices);
   const laterServices = (await extraServiceFinder?.after()) ?? [];
   if (laterServices.length > 0)
     await startServices(context, composeAllProfiles, services, [...temporaryServices, ...laterServices]);
   const waitOptions = { ...context, engine: setup.engine, cli: setup.cli, services };
   const leaving = findLeavingContainers(project, services, await retryOnce(setup.engine.list));
   if (leaving.length > 0) {
-    // `ready` checks all containers, so skip it until the extra ones are removed. An unhealthy stack can then shrink
-    // too.
+    // `ready` checks all containers, so skip it until the extra ones are removed: an unhealthy stack can shrink too.
     if (!(await awaitHealth({ ...waitOptions, ready: undefined }))) return 1;
     await removeLeavingContainers({ ...context, leaving });
   }
   if (!(await awaitHealth(waitOptions))) return 1;
   if (outdated.length > 0) await pruneReplacedImages(setup.cli, signal);
-  const amount = await countContainers(
-    context,
-    services.map(({ name }) => name),
-  );
+  const names = services.map(({ name }) => name);
+  const amount = await countContainers(context, names);
   context.stderr.write(`${project.name}${profile === null ? '' : ` (${profile})`} is up: ${amount}\n`);
   return 0;
 }
 
-/** Starts the profile's services and the temporary ones in `summoned`. */
 async function startServices(
   context: BringUpContext,
   compose: Compose,
@@ -168,11 +160,9 @@ async function startServices(
     ({ container }) => container.project === project.name && container.state === 'paused',
   );
   if (paused.length > 0) {
-    progress.note(`resuming ${paused.map(({ container }) => displayName(container)).join(', ')}, which were paused`);
-    requireSuccess(
-      await setup.cli(['unpause', ...paused.map(({ container }) => container.id)], { signal }),
-      'resuming',
-    );
+    progress.note(`resuming paused containers: ${paused.map(({ container }) => displayName(container)).join(', ')}`);
+    const ids = paused.map(({ container }) => container.id);
+    requireSuccess(await setup.cli(['unpause', ...ids], { signal }), 'unpause');
   }
   await moveLeadersBeforeRecreate({ ...context, compose, names });
   // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.

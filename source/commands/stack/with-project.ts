@@ -15,19 +15,17 @@ import { untilAborted } from '../until-aborted.ts';
 export async function withProject(
   context: CommandDependencies,
   signal: AbortSignal,
-  use: (means: ActionDependencies) => Promise<number>,
+  use: (dependencies: ActionDependencies) => Promise<number>,
 ): Promise<number> {
   let close: () => unknown = () => {};
   try {
-    const opened = await untilAborted(signal, async () =>
-      openProjectDependencies(context, await resolveProjectName(context)),
-    );
+    const opened = await untilAborted(signal, () => openProjectDependencies(context));
     close = opened.close;
     const state = opened.means.seen();
     if (state !== null) requireValidFiles(state.snapshot);
     const ambiguity =
       state === null ? null : ambiguousClusterMessage(state.report, [(await loadDumpOperations()).system]);
-    if (ambiguity !== null) throw new StackError('precondition', ambiguity);
+    if (ambiguity !== null) throw new StackError('precondition.ambiguous-cluster', ambiguity);
     return await use(opened.means);
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -38,29 +36,21 @@ export async function withProject(
   }
 }
 
-/** Opens a project's action dependencies, after polling its members once. @throws StackError `no-engine` */
-export function openProjectDependencies(
-  context: CommandDependencies,
-  project: string,
-): ReturnType<typeof openActionDependencies> {
+/** Opens the selected project's action dependencies, after polling its members once. @throws StackError `no-engine` */
+export async function openProjectDependencies(context: CommandDependencies): ReturnType<typeof openActionDependencies> {
   const { flags, env, program } = context;
-  return openActionDependencies({
-    host: flags.host ?? null,
-    env,
-    project,
-    cluster: flags.cluster ?? null,
-    composeFile: flags.composeFile ?? null,
-    program,
-    openWatch: async () => {
-      const watch = await context.openWatch(project);
-      await watch.refresh();
-      return watch;
-    },
-  });
+  const { host = null, cluster = null, composeFile = null } = flags;
+  const project = await resolveProjectName(context);
+  const openWatch = async () => {
+    const watch = await context.openWatch(project);
+    await watch.refresh();
+    return watch;
+  };
+  return openActionDependencies({ host, env, project, cluster, composeFile, program, openWatch });
 }
 
 /** Returns the project named by flags or environment, else the monitored stack (the one with the most members). */
-export async function resolveProjectName({ flags, env, openWatch }: CommandDependencies): Promise<string> {
+async function resolveProjectName({ flags, env, openWatch }: CommandDependencies): Promise<string> {
   if (flags.project !== undefined) return flags.project;
   if (flags.composeFile !== undefined) {
     return (await openComposeProject({ project: null, composeFile: flags.composeFile, env })).name;

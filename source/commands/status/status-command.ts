@@ -7,11 +7,9 @@ export async function statusCommand({ flags, stdout, stderr, openMonitor }: Comm
   const printOptions = { ...stdout, json: flags.json };
   if (flags.from !== undefined) {
     const { printRecordedStatus } = await import('../recording/recording-status.ts');
-    return printRecordedStatus(flags.from, flags, {
-      ...printOptions,
-      say: (line) => void stderr.write(`paws-top: ${line}\n`),
-    });
+    const say = (line: string) => void stderr.write(`paws-top: ${line}\n`);
+    return printRecordedStatus(flags.from, flags, { ...printOptions, say });
   }
-  if (flags.at !== undefined) throw new StackError('usage', '--at takes a moment of a recording: add --from FILE');
+  if (flags.at !== undefined) throw new StackError('usage.missing-flag', '--at requires a recording: add --from FILE');
   return status({ ...printOptions, monitor: await openMonitor(false), waitMs: flags.wait ? flags.timeout : null });
 }

@@ -6,7 +6,7 @@ import { describeHostTolerance } from '../../stack/hosts.ts';
 import type { ContainerRow, Report } from '../../stack/report.ts';
 import { systemNames } from '../../systems/by-system.ts';
 import type { StatusTableSpec } from '../../systems/kit/status.ts';
-import type { System as Listed } from '../../systems/system.ts';
+import type { System } from '../../systems/system.ts';
 import { type ReportsBySystem, systems } from '../../systems/systems.ts';
 import {
   cell,
@@ -21,9 +21,8 @@ import {
 } from '../../text/plain-table.ts';
 
 /**
- * Formats the report for `paws-top status`: verdict and tolerances, reasons, and one table per system. Lines are at
- * most `width` wide (minimum 40), with no trailing spaces and no final newline. Each member's data is on one line, for
- * grep.
+ * Formats the report for `paws-top status`: verdict, tolerances, reasons and one table per system. Lines are at most
+ * `width` wide (minimum 40), without trailing spaces or a final newline. Each member is on one line, for grep.
  */
 export async function formatStatusReport(report: Report, options: TextOptions): Promise<string> {
   const width = Math.max(40, options.width);
@@ -59,7 +58,7 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
   const { level, reasons } = report.verdict;
   const canLose = systemNames.flatMap((system) =>
     clustersIn(report, system).flatMap(({ name, report: part }) => {
-      const tolerance = (systems[system] as Listed).canLose?.(part);
+      const tolerance = (systems[system] as System).canLose?.(part);
       return tolerance === undefined ? [] : [`${[system, name].filter(Boolean).join(' ')} ${tolerance}`];
     }),
   );
@@ -82,25 +81,16 @@ function verdictLines(report: Report, { color, width }: TextOptions): string[] {
 function containerLines(containers: readonly ContainerRow[], opts: TextOptions): string[] {
   const running = containers.filter((row) => row.state === 'running').length;
   const hasHosts = containers.some(({ host }) => host !== undefined);
+  const numberColumns = ['CPU%', 'MEM', 'LIMIT', 'NET/s', 'UP'].map((title) => rightCell(title));
   return [
     heading('containers', null, [`${running}/${containers.length} running`], opts),
     ...table(
-      [
-        'CONTAINER',
-        ...(hasHosts ? ['HOST'] : []),
-        'STATE',
-        'HEALTH',
-        rightCell('CPU%'),
-        rightCell('MEM'),
-        rightCell('LIMIT'),
-        rightCell('NET/s'),
-        rightCell('UP'),
-        'NOTE',
-      ],
+      ['CONTAINER', ...(hasHosts ? ['HOST'] : []), 'STATE', 'HEALTH', ...numberColumns, 'NOTE'],
       containers.map((row) => {
         const net =
           row.receivedBytesPerSecond === null ? null : row.receivedBytesPerSecond + (row.sentBytesPerSecond ?? 0);
         const isAbnormal = row.state !== 'running' || row.health === 'unhealthy';
+        const restarts = row.restarts > 0 ? format.plural(row.restarts, 'restart') : '';
         return [
           cell(containerLabelOf(row)),
           ...(hasHosts ? [cell(format.sanitizeLine(row.host ?? format.none))] : []),
@@ -111,14 +101,7 @@ function containerLines(containers: readonly ContainerRow[], opts: TextOptions):
           rightCell(format.bytes(row.memoryLimitBytes)),
           rightCell(format.bytes(net)),
           rightCell(format.age(row.uptimeMs)),
-          cell(
-            row.state === 'running'
-              ? row.restarts > 0
-                ? format.plural(row.restarts, 'restart')
-                : ''
-              : (row.error ?? ''),
-            'red',
-          ),
+          cell(row.state === 'running' ? restarts : (row.error ?? ''), 'red'),
         ];
       }),
       opts,

@@ -85,7 +85,7 @@ const retryMs = 1_000;
 /** Builds the report for an engine that accepts the connection but never responds: a timeout, with nothing known. */
 function engineTimeoutReport(waitMs: number): Report {
   const at = Date.now();
-  const message = `the engine has not answered within ${waitMs / 1_000} s`;
+  const message = `the container engine did not answer within ${waitMs / 1_000} s`;
   const problem = { kind: 'timeout', message, cause: null, tookMs: waitMs } as const;
   return assess({
     schema: 1,
@@ -101,6 +101,6 @@ function engineTimeoutReport(waitMs: number): Report {
 
 function latestReport(monitor: Monitor): Report {
   const view = monitor.store.get();
-  if (view === null) throw new Error('a refreshed monitor has a view');
+  if (view === null) throw new Error('the monitor has no state after its first poll');
   return view.report;
 }

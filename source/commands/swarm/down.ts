@@ -20,14 +20,13 @@ export const down = (options: SwarmOptions & { readonly volumes: boolean }): Pro
         .length;
     };
     if (services.length > 0) await manager.docker('stack', 'rm', project.name);
-    // Wait for the tasks to end. Until then volumes are in use, and a new deployment would reuse a network being
-    // removed.
+    // Until the tasks end, their volumes are in use, and a new deployment would reuse a network that is being removed.
     await pollUntil(async () => ((await countRemaining()) === 0 ? true : null), {
       everyMs: 1_000,
       deadlineMs: 120_000,
-      what: 'the tasks to end',
+      what: 'all tasks have stopped',
     });
-    const data = options.volumes ? `, ${plural(await removeData(options, context), 'volume')}` : '; volumes stay';
+    const data = options.volumes ? `, ${plural(await removeData(options, context), 'volume')}` : '; kept the volumes';
     progress.done(`removed ${plural(services.length, 'service')}${data}`);
     return 0;
   });
@@ -40,10 +39,8 @@ function requireAllNodes({ nodes, connected }: SwarmContext): void {
       !connected.some(({ engine }) => engine.node?.id === node.ID),
   );
   if (unconnected.length === 0) return;
-  throw new StackError(
-    'precondition',
-    `there is data on ${list(unconnected.map(nodeName))} too: give a --host for each node`,
-  );
+  const message = `cannot remove the volumes on ${list(unconnected.map(nodeName))}: pass one --host for each node`;
+  throw new StackError('precondition.node-not-connected', message);
 }
 
 async function removeData({ env }: SwarmOptions, { project, manager, connected }: SwarmContext): Promise<number> {
@@ -62,7 +59,7 @@ async function removeData({ env }: SwarmOptions, { project, manager, connected }
 export async function rejectSwarmStack(cli: RunSubprocess, name: string, withVolumes: boolean): Promise<void> {
   for (const kind of ['service', 'container', ...(withVolumes ? ['volume'] : [])]) {
     if ((await cli(stackListArgs(kind, name), { timeoutMs: 30_000 })).stdout.trim() !== '') {
-      throw new StackError('rejected', `"${name}" is a stack of Swarm: add --swarm`);
+      throw new StackError('rejected.swarm-stack', `"${name}" is a Swarm stack: add --swarm`);
     }
   }
 }

@@ -5,6 +5,7 @@ import type { RunSubprocess } from '../../engine/run.ts';
 import { engineTools } from '../../engine/setup/setup.ts';
 import type { SwarmNode } from '../../engine/swarm/manager.ts';
 import type { Engine } from '../../engine/types.ts';
+import { conflictingFlags } from '../flags.ts';
 import { createProgress, type Progress } from '../stack/progress.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { untilAborted } from '../until-aborted.ts';
@@ -45,9 +46,8 @@ export async function runOnSwarm(
   work: (context: SwarmContext) => Promise<number>,
 ): Promise<number> {
   const { env, stderr, signal, color } = options;
-  if (options.composeFile !== null) {
-    throw new StackError('usage', '--swarm is for the shipped stack: deploy your own with docker stack deploy');
-  }
+  if (options.composeFile !== null)
+    throw conflictingFlags('--swarm works only with the shipped stack; deploy your own with docker stack deploy');
   const project = await openComposeProject(options);
   const progress = createProgress({ output: stderr, env, color });
   const connect = (engine: Engine): ConnectedNode => {
@@ -65,10 +65,8 @@ export async function runOnSwarm(
       const connected = ((await engine.hosts?.all()) ?? [engine]).map(connect);
       const manager = connected.find((one) => one.engine.node?.manages);
       if (manager === undefined) {
-        throw new StackError(
-          'precondition',
-          'this engine manages no swarm: run docker swarm init, or name a manager with --host',
-        );
+        const message = 'this engine is not a swarm manager: run docker swarm init, or select a manager with --host';
+        throw new StackError('precondition.no-swarm-manager', message);
       }
       const ids = await manager.docker('node', 'ls', '--quiet');
       const nodes: SwarmNode[] = JSON.parse((await manager.docker('node', 'inspect', ...ids)).join(''));
@@ -77,7 +75,7 @@ export async function runOnSwarm(
   } catch (error) {
     progress.close('failed');
     if (signal?.aborted) {
-      stderr.write('interrupted; the same command goes on from here\n');
+      stderr.write('interrupted; run the same command again to continue\n');
       return 130;
     }
     if (!(error instanceof StackError) || !['precondition', 'rejected', 'timeout'].includes(error.kind)) throw error;

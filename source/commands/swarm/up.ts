@@ -12,6 +12,7 @@ import { ensureEngine } from '../../engine/setup/setup.ts';
 import type { SwarmNode } from '../../engine/swarm/manager.ts';
 import { isTask } from '../../engine/swarm/slots.ts';
 import { nodeName } from '../../engine/swarm/task.ts';
+import { conflictingFlags, invalidValue } from '../flags.ts';
 import type { UpOptions } from '../stack/up.ts';
 import { buildStackImages } from '../stack/up-prepare.ts';
 import { awaitHealth } from '../stack/up-wait.ts';
@@ -21,9 +22,8 @@ const profile = 'full';
 
 /** `up --swarm`: prepares secrets and images, assigns members to nodes, deploys swarm.yaml, and waits until healthy. */
 export function up(options: UpOptions): Promise<number> {
-  if ((options.profile ?? profile) !== profile) throw new StackError('usage', `--swarm has one profile: ${profile}`);
-  if (options.observe)
-    throw new StackError('usage', '--observe needs Compose; for a swarm there is `paws-top metrics`');
+  if ((options.profile ?? profile) !== profile) throw invalidValue(`--swarm supports only the profile "${profile}"`);
+  if (options.observe) throw conflictingFlags('cannot use --observe with --swarm; use `paws-top metrics` instead');
   return runOnSwarm(options, async (context) => {
     const { project, progress, manager } = context;
     const secrets = await loadSecrets(options, context);
@@ -35,10 +35,8 @@ export function up(options: UpOptions): Promise<number> {
     const ids = images.map(({ name, id }) => [`PAWS_${name.replace(/^.*\/|:.*$/g, '').toUpperCase()}_IMAGE`, id]);
     const env = { ...secrets, ...project.variables, ...Object.fromEntries(ids) };
     const deploy = ['stack', 'deploy', '--resolve-image', 'never', '--compose-file', file, project.name];
-    requireSuccess(
-      await manager.cli(deploy, { env, signal: options.signal, timeoutMs: 300_000 }),
-      'docker stack deploy',
-    );
+    const result = await manager.cli(deploy, { env, signal: options.signal, timeoutMs: 300_000 });
+    requireSuccess(result, 'docker stack deploy');
     const services = servicesOf(project.file, profile);
     progress.done(plural(services.length, 'service'));
     if (!(await awaitHealth({ ...options, ...context, cli: manager.cli, services }))) return 1;
@@ -51,20 +49,11 @@ async function loadSecrets({ env }: UpOptions, { project, engine, manager }: Swa
   const { name, file, variables: given } = project;
   const containers = (await engine.list()).filter(({ container }) => container.project === name);
   if (!containers.every(isTask)) {
-    throw new StackError(
-      'precondition',
-      `"${name}" runs under Compose: run paws-top down first, or give another --project`,
-    );
+    const message = `"${name}" is running under Compose: run paws-top down first, or choose another --project`;
+    throw new StackError('precondition.compose-stack', message);
   }
-  await ensureSecrets({
-    file,
-    project: name,
-    env,
-    engine: manager.engine,
-    given,
-    containers,
-    volumes: () => manager.docker(...stackListArgs('volume', name)),
-  });
+  const volumes = () => manager.docker(...stackListArgs('volume', name));
+  await ensureSecrets({ file, project: name, env, engine: manager.engine, given, containers, volumes });
   return file.requiredVariables.every((one) => one in given) ? {} : readEnvFile(secretsFile(env, name), env);
 }
 
@@ -76,12 +65,8 @@ async function ensureImages(options: UpOptions, { project, progress, manager }: 
   const outdated = images.filter(({ state }) => state !== 'current');
   if (outdated.length > 0) {
     const setup = await ensureEngine({ ...options, say: progress.note, connect: async () => manager.engine });
-    const compose = createComposeRunner(setup.run, {
-      ...setup.compose,
-      project,
-      env: options.env,
-      profiles: [profile],
-    });
+    const { env } = options;
+    const compose = createComposeRunner(setup.run, { ...setup.compose, project, env, profiles: [profile] });
     await buildStackImages({ ...options, project, profile, progress, setup }, compose, outdated, null);
   }
   const ids = await manager.docker('image', 'inspect', '--format', '{{.Id}}', ...images.map(({ name }) => name));
@@ -107,10 +92,8 @@ async function distributeImages(images: Images, { manager, connected, progress }
 }
 
 /** Existing labels stay with their data. A new label goes to the node with the fewest, preferring connected nodes. */
-async function assignPlacementLabels(
-  images: Images,
-  { nodes, manager, connected, progress }: SwarmContext,
-): Promise<void> {
+async function assignPlacementLabels(images: Images, context: SwarmContext): Promise<void> {
+  const { nodes, manager, connected, progress } = context;
   progress.step('nodes');
   const rank = ({ ID }: SwarmNode): number =>
     connected.findIndex(({ engine }) => engine.node?.id === ID) + 1 || nodes.length + 1;
@@ -121,15 +104,15 @@ async function assignPlacementLabels(
     const [best] = nodes
       .filter(({ Spec, Status }) => Spec.Availability === 'active' && Status.State === 'ready')
       .sort((a, b) => load(a) - load(b) || rank(a) - rank(b));
-    if (best === undefined) throw new StackError('precondition', 'no node takes tasks: docker node ls says why');
+    if (best === undefined)
+      throw new StackError('precondition.no-active-node', 'no swarm node is active and ready: check docker node ls');
     await manager.docker('node', 'update', '--label-add', `${label}=true`, best.ID);
     places[index] = best;
   }
   const unconnected = nodes.filter((node) => load(node) > 0 && rank(node) > nodes.length).map(nodeName);
   if (unconnected.length > 0) {
-    progress.note(
-      `${list(unconnected)} must have the manager's ${images.length} images; a --host for each node has them copied`,
-    );
+    const hint = 'pass one --host for each node to copy them';
+    progress.note(`${list(unconnected)} must have the manager's ${images.length} images; ${hint}`);
   }
   progress.done(places.map((node) => node && nodeName(node)).join(', '));
 }

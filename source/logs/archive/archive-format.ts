@@ -1,7 +1,6 @@
 import { createTimestampReader } from '../timestamp.ts';
 import type { LineKind, LogTimestamp } from '../types.ts';
 
-/** Identifies the log stream that an archive file belongs to. */
 export type ArchivedStream = { readonly service: string; readonly container: string };
 
 /** An archive file, as described by its file name. */
@@ -30,7 +29,6 @@ export function parseArchiveName(name: string): ArchiveFile | null {
   return service === undefined || Number.isNaN(startedAt) ? null : { name, service, startedAt, copy: Number(copy) };
 }
 
-/** Sorts archive files oldest first. */
 export function byStart(a: ArchiveFile, b: ArchiveFile): number {
   return a.startedAt - b.startedAt || a.copy - b.copy || (a.name < b.name ? -1 : 1);
 }

@@ -27,16 +27,15 @@ export type LogArchive = {
 /** Lists the log archive in a directory. Throws StackError `precondition` if the directory cannot be read. */
 export async function openArchive(dir: string): Promise<LogArchive> {
   const entries = await readdir(dir, { withFileTypes: true }).catch((cause: unknown) => {
-    throw new StackError('precondition', `${dir} cannot be read; name a directory that --archive has written`, {
-      cause,
-    });
+    const message = `cannot read ${dir}: --from requires a directory written by --archive`;
+    throw new StackError('precondition.cannot-read', message, { cause });
   });
   const sources = new Map<string, ArchivedStream & { files: ArchiveFile[] }>();
   const foreign: string[] = [];
   for (const { name } of entries.filter((entry) => entry.isFile())) {
     const file = parseArchiveName(name);
     const archived = file === null ? null : await readHeader(join(dir, name));
-    if (archived === 'nothing') continue;
+    if (archived === 'empty') continue;
     if (file === null || archived === null) {
       foreign.push(name);
       continue;
@@ -51,9 +50,9 @@ export async function openArchive(dir: string): Promise<LogArchive> {
   return { dir, sources: ordered, foreign: foreign.sort() };
 }
 
-/** Reads a file's header. null: not an archive file. 'nothing': empty, e.g. the writer was killed before its first flush. */
-async function readHeader(path: string): Promise<ArchivedStream | null | 'nothing'> {
-  let archived: ArchivedStream | null | 'nothing' = 'nothing';
+/** Reads a file's header. null: not an archive file. 'empty': e.g. the writer was killed before its first flush. */
+async function readHeader(path: string): Promise<ArchivedStream | null | 'empty'> {
+  let archived: ArchivedStream | null | 'empty' = 'empty';
   const readError = await readLines(path, (bytes, from, to) => {
     archived = parseArchiveHeader(Buffer.from(bytes.subarray(from, to)).toString());
     return false;
@@ -79,25 +78,21 @@ export type ArchiveReadOptions = {
 /** Reads the archived lines of one container in the order they were written, oldest first. */
 export async function readArchivedLines(options: ArchiveReadOptions): Promise<void> {
   const { dir, since, tail, line, ready, say, signal } = options;
-  const files =
-    since === null
-      ? options.files
-      : options.files.filter((_, index) => {
-          // A file's lines are all older than the start of the next file, but may be slightly out of order.
-          const next = options.files[index + 1];
-          return next === undefined || next.startedAt + 1_000 >= since.ms;
-        });
+  const files = options.files.filter((_, index) => {
+    // A file's lines are all older than the start of the next file, but may be slightly out of order.
+    const next = options.files[index + 1];
+    return since === null || next === undefined || next.startedAt + 1_000 >= since.ms;
+  });
+  const wanted = (at: LogTimestamp): boolean =>
+    since === null || at.ms > since.ms || (at.ms === since.ms && at.ns >= since.ns);
   let first = 0;
   let skip = 0;
   if (tail !== null) {
     let left = tail;
-    for (first = files.length; first > 0 && left > 0; first--)
-      left -= await count(join(dir, files[first - 1]?.name ?? ''), since);
+    for (first = files.length; first > 0 && left > 0; first--) left -= await count(files[first - 1]?.name ?? '');
     skip = Math.max(0, -left);
     if (tail === 0) return;
   }
-  const wanted = (at: LogTimestamp): boolean =>
-    since === null || at.ms > since.ms || (at.ms === since.ms && at.ns >= since.ns);
   const read = archivedLineReader((at, kind, text) => {
     if (!wanted(at)) return;
     if (skip > 0) skip -= 1;
@@ -105,26 +100,24 @@ export async function readArchivedLines(options: ArchiveReadOptions): Promise<vo
   });
   for (const { name } of files.slice(first)) {
     if (signal.aborted) return;
-    const readError = await readLines(
-      join(dir, name),
-      (bytes, from, to) => {
-        read(bytes, from, to);
-        return !signal.aborted;
-      },
-      ready,
-    );
-    if (readError !== null) say(`${name} is damaged (${readError}); what stands after that place is left out`);
+    const readError = await readFile(name, read, ready);
+    if (readError !== null) say(`${name} is damaged (${readError}); skipping the rest of the file`);
   }
 
-  async function count(path: string, from: LogTimestamp | null): Promise<number> {
+  function readFile(name: string, reader: typeof read, onChunk?: typeof ready): Promise<string | null> {
+    const onLine = (bytes: Uint8Array, from: number, to: number): boolean => {
+      reader(bytes, from, to);
+      return !signal.aborted;
+    };
+    return readLines(join(dir, name), onLine, onChunk);
+  }
+
+  async function count(name: string): Promise<number> {
     let lines = 0;
     const reader = archivedLineReader((at) => {
-      if (from === null || wanted(at)) lines += 1;
+      if (wanted(at)) lines += 1;
     });
-    await readLines(path, (bytes, start, to) => {
-      reader(bytes, start, to);
-      return !signal.aborted;
-    });
+    await readFile(name, reader);
     return lines;
   }
 }

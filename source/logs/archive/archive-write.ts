@@ -17,7 +17,6 @@ export type ArchiveWriterOptions = {
   readonly dir: string;
   /** Maximum total size of the archive files, in bytes. */
   readonly limit: number;
-  /** Returns the service and container for a source index. */
   readonly sourceOf: (source: number) => ArchivedStream;
   /** Prints a one-line notice about files that were removed to stay below the limit. */
   readonly say: (line: string) => void;
@@ -167,7 +166,7 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     for (const stream of streams.values()) {
       const { current } = stream;
       if (current === null || names.includes(current.name)) continue;
-      say(`${current.name} was removed while it was written; what comes from now on is kept in a new one`);
+      say(`${current.name} was deleted while it was being written; continuing in a new file`);
       await end(stream);
     }
     const files = names.map(parseArchiveName).filter((file) => file !== null);
@@ -190,13 +189,12 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
     }
     if (removed > 0) {
       const files = removed === 1 ? 'the oldest file' : `the ${removed} oldest files`;
-      say(
-        `removed ${files} (${formatMebibytes(freed)}), begun until ${new Date(last).toISOString()}: the limit is ${formatMebibytes(limit)}`,
-      );
+      const details = `${formatMebibytes(freed)}, started no later than ${new Date(last).toISOString()}`;
+      say(`removed ${files} (${details}) to stay within the limit of ${formatMebibytes(limit)}`);
     }
   }
 
-  async function all(step: (stream: Stream) => Promise<void>): Promise<void> {
+  async function flushStreams(step: (stream: Stream) => Promise<void>): Promise<void> {
     for (const stream of streams.values()) submitPending(stream);
     await enqueue(async () => {
       for (const stream of streams.values()) await step(stream);
@@ -211,8 +209,8 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
       await work;
       if (failure !== null) throw failure;
     },
-    flush: () => all((stream) => (isOld(stream) ? end(stream) : sync(stream))),
-    close: () => all(end),
+    flush: () => flushStreams((stream) => (isOld(stream) ? end(stream) : sync(stream))),
+    close: () => flushStreams(end),
   };
 
   function isOld({ current }: Stream): boolean {
@@ -221,5 +219,5 @@ export async function openArchiveWriter(options: ArchiveWriterOptions): Promise<
 }
 
 function formatMebibytes(bytes: number): string {
-  return `${(bytes / 2 ** 20).toFixed(bytes < 10 * 2 ** 20 ? 1 : 0)} MB`;
+  return `${(bytes / 2 ** 20).toFixed(bytes < 10 * 2 ** 20 ? 1 : 0)} MiB`;
 }

@@ -2,7 +2,7 @@ import type { SharedLines } from '../types.ts';
 
 /** The protocol between the main thread and the search worker. One job runs at a time. */
 
-/** Indexes into the shared Int32Array (size `controls.length`) through which the threads communicate during a job. */
+/** Indexes into the shared Int32Array (of size `length`) through which the threads communicate during a job. */
 export const controlIndex = {
   /** Incremented by the main thread to cancel the current job. */
   generation: 0,
@@ -16,7 +16,6 @@ export type SearchControlArray = Int32Array<SharedArrayBuffer>;
 /** Result per line. `none`: not tested, e.g. because the text was moved meanwhile; `miss`: no match; `hit`: match. */
 export const matchResult = { none: 0, miss: 1, hit: 2 } as const;
 
-/** The arguments for `new RegExp`. */
 export type RegexSpec = { readonly source: string; readonly flags: string };
 
 export type MatchRanges = readonly (readonly [number, number])[];
@@ -43,15 +42,15 @@ export type SearchWork =
 
 export type SearchJob = { readonly generation: number; readonly expression: RegexSpec; readonly work: SearchWork };
 
-/** Why a job failed. `cannot`: the regular expression is too large, or runs out of memory on a line. */
-export type SearchFailure = 'slow' | 'cannot' | 'superseded' | 'closed';
+/** Why a job failed. `too-complex`: the regular expression is too large, or runs out of memory on a line. */
+export type SearchFailure = 'slow' | 'too-complex' | 'superseded' | 'closed';
 
-/** The user-facing message for each failure. */
+/** The message for each failure. It is shown after the search pattern. */
 export const searchFailureMessages: Record<SearchFailure, string> = {
-  slow: 'takes too long on a line',
-  cannot: 'needs too much memory',
-  superseded: 'was given up',
-  closed: 'was ended',
+  slow: 'takes too long to match a line',
+  'too-complex': 'needs too much memory',
+  superseded: 'was replaced by a newer search',
+  closed: 'was cancelled',
 };
 
 /** `tested` and `verdicts` may cover fewer lines than requested; the caller must resubmit the rest. */

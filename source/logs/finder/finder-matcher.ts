@@ -20,7 +20,7 @@ export type RegexMatcher = {
  */
 export function createRegexMatcher(pattern: string): RegexMatcher {
   const expression = parseSearchPattern(pattern);
-  if ('trouble' in expression) throw new StackError('usage', expression.trouble);
+  if ('trouble' in expression) throw new StackError('usage.invalid-regex', expression.trouble);
   const parsed: RegexSpec = expression;
   const thread = createSearchThread({ keepsAlive: true });
   let last: Promise<unknown> = Promise.resolve();
@@ -40,11 +40,10 @@ export function createRegexMatcher(pattern: string): RegexMatcher {
     const answer = await thread.ask(parsed, () => ({ kind: 'texts', texts }));
     if (answer.kind === 'verdicts') return Array.from(answer.verdicts, (given) => given === matchResult.hit);
     const tookMs = performance.now() - startedAt;
-    const failure = answer.kind === 'failed' ? answer.failure : 'cannot';
-    if (failure === 'closed') throw new StackError('closed', 'the search was ended', { tookMs });
-    throw new StackError(failure === 'slow' ? 'timeout' : 'rejected', `${pattern} ${searchFailureMessages[failure]}`, {
-      tookMs,
-    });
+    const failure = answer.kind === 'failed' ? answer.failure : 'too-complex';
+    if (failure === 'closed') throw new StackError('closed', 'the search was cancelled', { tookMs });
+    const code = failure === 'slow' ? 'timeout.slow-regex' : 'rejected.regex-too-complex';
+    throw new StackError(code, `the pattern "${pattern}" ${searchFailureMessages[failure]}`, { tookMs });
   }
 
   return {

@@ -14,7 +14,7 @@ export function parseSearchPattern(pattern: string): RegexSpec | { readonly trou
     return { source: pattern, flags };
   } catch (error) {
     // "Invalid regular expression: /(/i: Unterminated group"
-    const reason = /: ([^:]+)$/.exec(error instanceof Error ? error.message : '')?.[1] ?? 'it cannot be read';
-    return { trouble: `not a regular expression (${reason.charAt(0).toLowerCase()}${reason.slice(1)})` };
+    const reason = /: ([^:]+)$/.exec(error instanceof Error ? error.message : '')?.[1] ?? 'syntax error';
+    return { trouble: `invalid regular expression (${reason.charAt(0).toLowerCase()}${reason.slice(1)})` };
   }
 }

@@ -27,7 +27,7 @@ export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolea
   const control: SearchControlArray = new Int32Array(new SharedArrayBuffer(controlIndex.length * 4));
   let worker: Worker | null = null;
   let closed = false;
-  let awaited: { readonly resolve: (settleJob: SearchJobResult) => void; readonly watch: NodeJS.Timeout } | null = null;
+  let awaited: { readonly resolve: (result: SearchJobResult) => void; readonly watch: NodeJS.Timeout } | null = null;
   let superseded = false;
 
   function settleJob(result: SearchJobResult): void {
@@ -63,7 +63,7 @@ export function createSearchThread({ keepsAlive }: { readonly keepsAlive: boolea
   function start(): Worker {
     const started = startWorker(control);
     // Ignore late events from an abandoned worker; they must not affect its replacement.
-    const ended = () => worker === started && abandon('cannot');
+    const ended = () => worker === started && abandon('too-complex');
     started.on('message', (result: SearchJobResult) => worker === started && settleJob(result));
     started.on('error', ended);
     started.on('exit', ended);

@@ -19,7 +19,7 @@ const sliceMs = 25;
 const maxHighlights = 500;
 
 const control = workerData as SearchControlArray;
-let desk: SearchWorkspace | null = null;
+let workspace: SearchWorkspace | null = null;
 const chunks: Buffer[] = [];
 let last: { readonly key: string; readonly expression: RegExp } | null = null;
 
@@ -29,7 +29,7 @@ parentPort?.on('message', (job: SearchJob) => {
     answer = run(job);
   } catch {
     // A regex throws on use if it is too large to compile or overflows its stack.
-    answer = { kind: 'failed', failure: 'cannot' };
+    answer = { kind: 'failed', failure: 'too-complex' };
   }
   Atomics.store(control, controlIndex.line, -1);
   parentPort?.postMessage(answer);
@@ -48,10 +48,10 @@ function run({ generation, expression: { source, flags }, work }: SearchJob): Se
 }
 
 function testSlots(expression: RegExp, work: SearchWork & { kind: 'slots' }, isWanted: () => boolean): number {
-  desk = work.desk ?? desk;
+  workspace = work.desk ?? workspace;
   for (const chunk of work.chunks) chunks.push(Buffer.from(chunk));
-  if (desk === null) return 0;
-  const { lines, slots, verdicts } = desk;
+  if (workspace === null) return 0;
+  const { lines, slots, verdicts } = workspace;
   const until = performance.now() + sliceMs;
   let done = 0;
   while (done < work.count && isWanted()) {

@@ -39,8 +39,7 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
   const all = new Int32Array(shared.seq.length);
   const taken = new Int32Array(maxLinesPerJob);
   /** The current worker's workspace; null if not sent yet. Never reused, because an abandoned worker may still write to it. */
-  let desk: SearchWorkspace | null = null;
-  /** Number of chunks already sent to the worker. */
+  let workspace: SearchWorkspace | null = null;
   let sentChunkCount = 0;
   let running: ActiveSearch | null = null;
   let isWorking = false;
@@ -88,7 +87,7 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
 
   async function markTexts(search: ActiveSearch, expression: RegexSpec, texts: readonly string[]): Promise<void> {
     const answer = await thread.ask(expression, (fresh) => {
-      if (fresh) desk = null;
+      if (fresh) workspace = null;
       return { kind: 'marks', texts };
     });
     if (search !== running) return;
@@ -100,18 +99,19 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
     verdicts.sent(slots);
     const answer = await thread.ask(expression, (fresh) => slotsWork(slots, fresh));
     if (search !== running) return;
-    if (answer.kind === 'tested' && desk !== null) queue.putBack(verdicts.put(slots, desk.verdicts, answer.count));
+    if (answer.kind === 'tested' && workspace !== null)
+      queue.putBack(verdicts.put(slots, workspace.verdicts, answer.count));
     if (answer.kind === 'failed') fail(search, answer.failure);
   }
 
   function slotsWork(slots: Int32Array, fresh: boolean): SearchWork {
-    const given = fresh ? null : desk;
+    const given = fresh ? null : workspace;
     if (given === null) sentChunkCount = 0;
-    desk = given ?? createWorkspace(shared);
-    desk.slots.set(slots);
+    workspace = given ?? createWorkspace(shared);
+    workspace.slots.set(slots);
     const chunks = shared.chunks.slice(sentChunkCount);
     sentChunkCount += chunks.length;
-    return { kind: 'slots', count: slots.length, desk: given === null ? desk : null, chunks };
+    return { kind: 'slots', count: slots.length, desk: given === null ? workspace : null, chunks };
   }
 
   function fail(search: ActiveSearch, failure: SearchFailure): void {
@@ -136,14 +136,9 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
       if (wanted === null) begin(null);
       else {
         const parsed = parseSearchPattern(wanted);
-        const isExpression = 'source' in parsed;
-        begin({
-          pattern: wanted,
-          expression: isExpression ? parsed : null,
-          trouble: isExpression ? null : parsed.trouble,
-          caughtUp: false,
-        });
-        if (isExpression) queueAll();
+        const outcome = 'source' in parsed ? { expression: parsed, trouble: null } : { expression: null, ...parsed };
+        begin({ pattern: wanted, caughtUp: false, ...outcome });
+        if (outcome.expression !== null) queueAll();
       }
       notifiedAt = performance.now();
       void work();
@@ -152,11 +147,9 @@ export function createLogFinder(buffer: Pick<LogBuffer, 'shared' | 'size' | 'slo
       if (running === null) return null;
       if (cachedState?.version === buffer.version) return cachedState.state;
       const { pattern, trouble, caughtUp } = running;
-      cachedState = {
-        state: { pattern, ...verdicts.count(), total: buffer.size, caughtUp, trouble },
-        version: buffer.version,
-      };
-      return cachedState.state;
+      const state = { pattern, ...verdicts.count(), total: buffer.size, caughtUp, trouble };
+      cachedState = { state, version: buffer.version };
+      return state;
     },
     matches: verdicts.isHit,
     test(slots) {

@@ -15,9 +15,8 @@ export type InitialLogRange = { readonly tail?: number; readonly since?: LogTime
 
 export type LogFollower = {
   /**
-   * Resumes reading the log, either once or until the container exits. Resolves when the stream ends or the signal
-   * aborts. Throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next
-   * time.
+   * Resumes reading, once or until the container exits. Resolves when the stream ends or the signal aborts.
+   * @throws StackError if the stream cannot be opened or breaks; a partly read line is then read again next time
    */
   attach(engine: Engine, options: { readonly follow: boolean; readonly signal: AbortSignal }): Promise<void>;
   /** Pauses (true) or resumes (false) the delivery of lines. */
@@ -27,9 +26,7 @@ export type LogFollower = {
 };
 
 type Options = {
-  /** The container ID. */
   readonly id: string;
-  /** The index of the log source. */
   readonly source: number;
   readonly first: InitialLogRange;
   readonly sink: LogSink;
@@ -98,15 +95,11 @@ export function followContainer({ id, source, first, sink, tracker, turns, now }
     };
     flow = gate;
     try {
-      await drain(
-        stream,
-        (chunk) => {
-          lines.push(chunk);
-          turns.taken(gate, chunk.length);
-          if (isPaused) gate.pause();
-        },
-        signal,
-      );
+      await drain(stream, signal, (chunk) => {
+        lines.push(chunk);
+        turns.taken(gate, chunk.length);
+        if (isPaused) gate.pause();
+      });
       // A followed stream may end because the engine stopped, so leave a partial line for the next read.
       lines.end(!follow && !signal.aborted);
     } finally {
@@ -134,7 +127,7 @@ function formatEngineTime({ ms, ns }: LogTimestamp): string {
 }
 
 /** Consumes the stream with 'data' events, because async iteration costs more than all the processing of a line. */
-function drain(stream: Readable, push: (chunk: Buffer) => void, signal: AbortSignal): Promise<void> {
+function drain(stream: Readable, signal: AbortSignal, push: (chunk: Buffer) => void): Promise<void> {
   return new Promise((resolve, reject) => {
     const stop = (): void => {
       stream.removeAllListeners('data').destroy();
@@ -145,7 +138,7 @@ function drain(stream: Readable, push: (chunk: Buffer) => void, signal: AbortSig
       settle();
     };
     const broken = (cause?: Error): void =>
-      done(() => reject(new StackError('closed', 'the log of a container was cut off', cause ? { cause } : {})));
+      done(() => reject(new StackError('closed', 'the log stream closed unexpectedly', cause ? { cause } : {})));
     stream.on('error', broken);
     if (signal.aborted) return stop();
     signal.addEventListener('abort', stop, { once: true });

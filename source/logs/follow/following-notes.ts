@@ -33,7 +33,7 @@ export function createContainerNotes({ source, sink, after }: Options): Containe
   let end: LogTimestamp | null = null;
   let start: { readonly text: string; readonly at: LogTimestamp; readonly cancel: () => void } | null = null;
 
-  function tell(text: string, at: LogTimestamp): void {
+  function addNote(text: string, at: LogTimestamp): void {
     if (followed) sink({ source, kind: 'note', at, entry: at, text: Buffer.from(text), cut: 0 });
     else missed = [...missed.slice(1 - maxQueuedNotes), { text, at }];
   }
@@ -43,11 +43,11 @@ export function createContainerNotes({ source, sink, after }: Options): Containe
     const { text, at, cancel } = start;
     start = null;
     cancel();
-    tell(text, before !== null && isBefore(before, at) ? before : at);
+    addNote(text, before !== null && isBefore(before, at) ? before : at);
   }
 
   return {
-    tell,
+    tell: addNote,
     sink(line: LogLine) {
       if (start !== null && (end === null || isBefore(end, line.at))) release(line.at);
       sink(line);
@@ -59,13 +59,13 @@ export function createContainerNotes({ source, sink, after }: Options): Containe
     ended(text, at) {
       release(null);
       end = at;
-      tell(text, at);
+      addNote(text, at);
     },
     follow(on) {
       if (!on) release(null);
       followed = on;
       if (!on) return;
-      for (const { text, at } of missed) tell(text, at);
+      for (const { text, at } of missed) addNote(text, at);
       missed = [];
     },
   };

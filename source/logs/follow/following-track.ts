@@ -183,15 +183,8 @@ export function createLogSourceTrack(
     notes.follow(true);
     let waitMs = minRetryDelayMs;
     while (!signal.aborted) {
-      follower ??= followContainer({
-        id,
-        source: source.index,
-        first: fresh === id ? {} : first(),
-        sink: notes.sink,
-        tracker,
-        turns,
-        now,
-      });
+      const common = { id, source: source.index, sink: notes.sink, tracker, turns, now };
+      follower ??= followContainer({ ...common, first: fresh === id ? {} : first() });
       follower.hold(isPaused);
       const current = follower;
       const live = follow && running;
@@ -213,7 +206,7 @@ export function createLogSourceTrack(
         else {
           const { kind, message } = toProblem(error);
           refused = kind === 'rejected';
-          set('lost', `the log of ${options.name()} can't be read: ${message}`);
+          set('lost', `cannot read the log of ${options.name()}: ${message}`);
           if (!follow && refused) break;
           waitMs = await backOff(waitMs, signal);
           continue;

@@ -25,8 +25,9 @@ export type StackLogFollowerOptions = {
   readonly until?: LogTimestamp;
   /** Whether to keep streaming new lines; if false, each source is read once. Default: true. */
   readonly follow?: boolean;
-  /** Returns the current time in epoch ms. */
+  /** Epoch ms. */
   readonly now: () => number;
+  /** Schedules `callback` after `ms` and returns a function that cancels it. */
   readonly after: (ms: number, callback: () => void) => () => void;
 };
 
@@ -46,7 +47,7 @@ const minTailLines = 1_000;
 
 /** Streams the logs of a stack's containers into one sink, across container restarts and lost engine connections. */
 export function createStackLogFollower(options: StackLogFollowerOptions): HeadlessLogFollower {
-  const { connect, project, sink, bound, since, until, follow = true, after } = options;
+  const { connect, project, bound, since, until, follow = true, after } = options;
   const stopping = new AbortController();
   const listeners = new Set<() => void>();
   const tracks = new Map<string, LogSourceTrack>();
@@ -108,19 +109,9 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
 
   function add(name: string, details: ContainerDetails): void {
     const source: LogSource = { index: tracks.size, container: name, service: serviceAt(details.container) ?? name };
-    tracks.set(
-      name,
-      createLogSourceTrack(source, details, {
-        ...options,
-        follow,
-        first: () => first(name),
-        name: () => sourceName(named[source.index] ?? source),
-        sink,
-        tracker: createEntryTracker,
-        turns,
-        changed,
-      }),
-    );
+    const common = { ...options, follow, tracker: createEntryTracker, turns, changed };
+    const currentName = () => sourceName(named[source.index] ?? source);
+    tracks.set(name, createLogSourceTrack(source, details, { ...common, first: () => first(name), name: currentName }));
   }
 
   /** Starts reading the selected sources that are not being read yet, and stops reading the deselected ones. */
@@ -171,7 +162,7 @@ export function createStackLogFollower(options: StackLogFollowerOptions): Headle
         if (listed) await handleEvent(engine, event);
         else early.add(event.containerId);
       }
-      throw new Error('the event stream of the engine ended');
+      throw new Error('the container engine closed its event stream');
     })();
     try {
       await Promise.race([opened.promise, stream]);
