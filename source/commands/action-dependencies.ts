@@ -55,7 +55,7 @@ export async function openActionDependencies(
     async until(fulfilled, { deadlineMs, what, signal }) {
       const state = await watch.until(fulfilled, deadlineMs, signal);
       if (state !== null) return state;
-      throw new StackError('timeout', `timed out after ${deadlineMs / 1_000} s waiting for: ${what}`);
+      throw new StackError('timeout.condition', `timed out after ${deadlineMs / 1_000} s waiting until ${what}`);
     },
     async compose() {
       const found = await findCompose(run);

@@ -3,7 +3,7 @@ import { replicaNamer } from '../../base/replicas.ts';
 import { withoutHost } from '../../base/topology.ts';
 import { isOneOff } from '../../engine/replicas.ts';
 import type { ContainerDetails, EngineEvent } from '../../engine/types.ts';
-import { describeExitCode, engineEventToDifference } from '../../stack/container-differences.ts';
+import { describeExitCode, engineEventToDifference, exitEventCode } from '../../stack/container-differences.ts';
 import { containerLabelOf } from '../../stack/container-rules.ts';
 import type { Snapshot } from '../../stack/snapshot.ts';
 import type { EventHistorySources } from './events-history.ts';
@@ -136,8 +136,7 @@ const runningDefaults = {
 const started = (): Description => ({ level: 'good', code: 'container.started', text: 'started' });
 
 function describeExit(exitCode: number | null): Description {
-  const text = describeExitCode(exitCode);
-  return { level: exitCode === 0 ? 'info' : 'bad', code: `container.${text.split(' ', 1)[0]}`, text };
+  return { level: exitCode === 0 ? 'info' : 'bad', code: exitEventCode(exitCode), text: describeExitCode(exitCode) };
 }
 
 /** Describes an exit whose exit code is unknown, using the fault of the drill that caused it, if any. */

@@ -127,8 +127,7 @@ export function formatTimelineLines(
   let next = 0;
   for (const event of sortEventsByTime(events)) {
     for (; (closed[next]?.to ?? Number.POSITIVE_INFINITY) < event.at; next += 1) {
-      const due = closed[next];
-      if (due !== undefined) lines.push(format.incident(due));
+      lines.push(format.incident(closed[next] as Incident));
     }
     lines.push(format.event(event));
   }

@@ -74,17 +74,8 @@ export function eventsText({ color, ascii = false }: Omit<TextOptions, 'width'>,
   };
 }
 
-const two = (value: number): string => String(value).padStart(2, '0');
-
+const localIso = (at: number): string => iso(at - new Date(at).getTimezoneOffset() * 60_000);
 /** Formats the local date: `2026-11-23`. */
-function dayOf(at: number): string {
-  const date = new Date(at);
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())}`;
-}
-
-/** Local time of day: `21:03:58.412`. */
-function clock(at: number): string {
-  const date = new Date(at);
-  const ms = String(date.getMilliseconds()).padStart(3, '0');
-  return `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}.${ms}`;
-}
+const dayOf = (at: number): string => localIso(at).slice(0, 10);
+/** Formats the local time of day: `21:03:58.412`. */
+const clock = (at: number): string => localIso(at).slice(11, 23);

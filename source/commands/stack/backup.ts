@@ -18,7 +18,7 @@ export async function backup(context: CommandDependencies): Promise<number> {
   if (file === undefined) throw new StackError('usage.missing-argument', 'backup requires a FILE to write');
   const path = resolveUserPath(file);
   const { exists, obstacle } = await checkOutputPath(path);
-  if (obstacle !== null) throw new StackError('precondition.cannot-write', obstacle);
+  if (obstacle !== null) throw new StackError('precondition.cannot-write-file', obstacle);
   // A backup only reads, so --read-only allows it.
   const signal = context.ended();
   if (exists && !flags.yes) {

@@ -26,7 +26,7 @@ export async function init({ flags, env, stdout }: CommandDependencies): Promise
     const { path, text } = buildProjectFile(topology, all);
     await writeFile(path, text, { flag: 'wx' }).catch((cause: NodeJS.ErrnoException) => {
       if (cause.code === 'EEXIST') throw new StackError('precondition.file-exists', `${path} already exists`);
-      throw new StackError('precondition.cannot-write', `cannot write ${path}`, { cause });
+      throw new StackError('precondition.cannot-write-file', `cannot write ${path}`, { cause });
     });
     await stdout.write(`${path}\n`);
     return 0;

@@ -21,7 +21,7 @@ export async function waitForReadyPlan(
       say(`waiting up to ${patienceMs / 1_000} s: ${plan.missing[0]}`);
     hasPrintedReason ||= plan.missing.length > 0;
     const before = dependencies.seen();
-    const nextPoll = { deadlineMs: 2_000, what: 'the next poll', signal };
+    const nextPoll = { deadlineMs: 2_000, what: 'the next poll completes', signal };
     await dependencies.until((state) => state !== before, nextPoll).catch(() => {});
   }
 }

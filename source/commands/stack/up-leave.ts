@@ -2,11 +2,10 @@ import { type DepartingContainer, removeServices, sortInRemovalOrder } from '../
 import { plural } from '../../base/format.ts';
 import type { ComposeProject } from '../../engine/compose/compose.ts';
 import type { ComposeService } from '../../engine/compose/compose-file.ts';
-import type { EngineSetup } from '../../engine/setup/setup.ts';
 import type { ContainerDetails } from '../../engine/types.ts';
 import { recognise } from '../../systems/find/recognise.ts';
-import type { Progress } from './progress.ts';
 import type { LeadershipMover } from './up-move.ts';
+import type { UpContext } from './up-prepare.ts';
 
 export type LeavingContainer = DepartingContainer & { readonly runs: boolean };
 
@@ -33,15 +32,9 @@ export function findLeavingContainers(
  * Moves leadership to the remaining members, then stops and removes the containers outside the profile one by one,
  * keeping their volumes. Changes nothing if leadership cannot be moved. @throws StackError
  */
-export async function removeLeavingContainers(options: {
-  readonly setup: Pick<EngineSetup, 'cli'>;
-  readonly project: ComposeProject;
-  readonly profile: string | null;
-  readonly progress: Progress;
-  readonly leaving: readonly LeavingContainer[];
-  readonly mover: LeadershipMover;
-  readonly signal?: AbortSignal | undefined;
-}): Promise<void> {
+export async function removeLeavingContainers(
+  options: UpContext & { readonly leaving: readonly LeavingContainer[]; readonly mover: LeadershipMover },
+): Promise<void> {
   const { setup, project, profile, progress, leaving, mover, signal } = options;
   progress.step('remove');
   const names = leaving.map(({ service }) => service);

@@ -64,7 +64,7 @@ export function createLeadershipMover(options: {
         };
         progress.detail('finding the current leaders');
         await means
-          .until(() => findBlocker() === null, { deadlineMs: pollTimeoutMs, what: 'the next poll', signal })
+          .until(() => findBlocker() === null, { deadlineMs: pollTimeoutMs, what: 'a failover candidate is ready', signal })
           .catch((error: unknown) => {
             if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
             throw new StackError('precondition.no-candidate', findBlocker() ?? error.message, { cause: error });

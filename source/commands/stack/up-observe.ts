@@ -9,7 +9,7 @@ import { startContainers } from '../../engine/compose/compose-start.ts';
 import { imageStates } from '../../engine/compose/images.ts';
 import { findPortConflicts } from '../../engine/compose/preflight.ts';
 import { secretsFile } from '../../engine/compose/secrets.ts';
-import { lastLines } from '../../engine/run.ts';
+import { lastLines, type RunSubprocess } from '../../engine/run.ts';
 import { observeProjectOf } from '../../systems/find/graphs.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
 import { startWatcher } from '../metrics/watcher.ts';
@@ -38,10 +38,8 @@ export async function startObservability(prepared: UpContext): Promise<boolean> 
     all?.some(({ address }) => address === gateway),
   );
   const variables = { PAWS_PROJECT: stack.name, ...(isLocalGateway ? { PAWS_WATCHER_ADDRESS: gateway } : {}) };
-  const compose = createComposeRunner(
-    (argv, options) => setup.run(argv, { ...options, env: { ...variables, ...options?.env } }),
-    { command: setup.compose.command, project, env, profiles },
-  );
+  const run: RunSubprocess = (argv, options) => setup.run(argv, { ...options, env: { ...variables, ...options?.env } });
+  const compose = createComposeRunner(run, { command: setup.compose.command, project, env, profiles });
   const outdated = (await imageStates({ project, services, cli })).filter(({ state }) => state !== 'current');
   if (outdated.length > 0) await buildStackImages(prepared, compose, outdated, null);
 

@@ -60,10 +60,8 @@ export async function runUpPreflight(
     });
     if (source !== 'kept') progress.note(secretsNote(source, stateDir(context.env, project.name)));
   }
-  const [networks, info] = await Promise.all([
-    networksOf(setup),
-    setup.cli(['info', '--format', '{{.DockerRootDir}}']),
-  ]);
+  const rootDirQuery = ['info', '--format', '{{.DockerRootDir}}'];
+  const [networks, info] = await Promise.all([networksOf(setup), setup.cli(rootDirQuery)]);
   const runChecks = (currentContainers: typeof containers) =>
     preflight({
       project,
@@ -116,13 +114,7 @@ async function clearStaleRules({ project, progress, setup }: UpContext): Promise
  * Builds the base image's root filesystem while a missing engine is installed: no engine means no images either.
  * Returns null if the tree is not needed or must wait for the engine. Call `end` to clean up.
  */
-export function prepareBaseTreeEarly(options: {
-  readonly env: NodeJS.ProcessEnv;
-  readonly project: ComposeProject;
-  readonly progress: Progress;
-  readonly signal?: AbortSignal | undefined;
-  readonly run?: RunSubprocess;
-}) {
+export function prepareBaseTreeEarly(options: Omit<UpContext, 'profile' | 'setup'> & { readonly run?: RunSubprocess }) {
   const { env, project, progress, signal, run = createRun(withSystemPath(env)) } = options;
   if (!project.own || baseKind(project.variables.PAWS_BASE_IMAGE) !== '') return null;
   let tree: RootfsBuild | null = null;

@@ -1,31 +1,25 @@
 import { loadOperableSystems } from '../../actions/operable-systems.ts';
 import { StackError } from '../../base/errors.ts';
 import { list } from '../../base/format.ts';
-import type { Compose, ComposeProject } from '../../engine/compose/compose.ts';
+import type { Compose } from '../../engine/compose/compose.ts';
 import { wouldRecreate } from '../../engine/compose/compose-drift.ts';
-import type { EngineSetup } from '../../engine/setup/setup.ts';
 import { recognise } from '../../systems/find/recognise.ts';
 import { retryOnce } from '../../systems/kit/until.ts';
-import type { Progress } from './progress.ts';
 import type { LeadershipMover } from './up-move.ts';
+import type { UpContext } from './up-prepare.ts';
 
 /**
  * Prints which running containers Compose will recreate, and moves leadership to unaffected members first. If none can
  * take over, prints a note and continues, because `up` is also used to repair an unhealthy stack.
  */
-export async function moveLeadersBeforeRecreate(options: {
-  readonly compose: Compose;
-  readonly setup: Pick<EngineSetup, 'engine'>;
-  readonly project: ComposeProject;
-  readonly progress: Progress;
-  readonly mover: LeadershipMover;
-  /** The services being started. */
-  readonly names: readonly string[];
-}): Promise<void> {
-  const { compose, setup, project, progress, mover } = options;
+export async function moveLeadersBeforeRecreate(
+  { setup, project, progress, mover }: UpContext & { readonly mover: LeadershipMover },
+  compose: Compose,
+  starting: readonly string[],
+): Promise<void> {
   const running = (await retryOnce(setup.engine.list)).flatMap((details) => {
     const { name, service, state, project: of } = details.container;
-    const ours = of === project.name && state === 'running' && service !== null && options.names.includes(service);
+    const ours = of === project.name && state === 'running' && service !== null && starting.includes(service);
     return ours ? [{ name, service, role: recognise(details) }] : [];
   });
   const services = [...new Set(running.map(({ service }) => service))];

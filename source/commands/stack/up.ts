@@ -164,7 +164,7 @@ async function startServices(
     const ids = paused.map(({ container }) => container.id);
     requireSuccess(await setup.cli(['unpause', ...ids], { signal }), 'unpause');
   }
-  await moveLeadersBeforeRecreate({ ...context, compose, names });
+  await moveLeadersBeforeRecreate(context, compose, names);
   // The shipped stack's images are already built. For a custom stack, Compose builds any missing images.
   const shippedStackFlags = project.own ? ['--no-build', '--remove-orphans'] : [];
   // Temporary services belong to other profiles. List services by name so that the rest of those profiles stays down.

@@ -42,10 +42,8 @@ async function sampleReport(monitor: Monitor): Promise<Report> {
   if (latestReport(monitor).verdict.level !== 'unknown') {
     await Promise.all([sleep(rateSampleMs), monitor.prove()]);
     // Do not wait again for members that already timed out.
-    await Promise.race([
-      monitor.refresh(),
-      sleep(secondPollTimeoutMs * latencyMultiplier(), undefined, { ref: false }),
-    ]);
+    const timeoutMs = secondPollTimeoutMs * latencyMultiplier();
+    await Promise.race([monitor.refresh(), sleep(timeoutMs, undefined, { ref: false })]);
   }
   return latestReport(monitor);
 }
