@@ -123,13 +123,6 @@ async function createScreenDrills(options: ScreenDependenciesOptions): Promise<D
   });
 }
 
-const actionCodes = {
-  warning: 'action.started',
-  info: 'action.progress',
-  good: 'action.succeeded',
-  bad: 'action.failed',
-} as const;
-
 async function createScreenActions(options: ScreenDependenciesOptions, drills: Drills): Promise<ActionController> {
   const { createActions } = await import('../actions/actions.ts');
   const { flags, monitor } = options;
@@ -144,10 +137,11 @@ async function createScreenActions(options: ScreenDependenciesOptions, drills: D
   return createActions({
     table: () => table,
     now: Date.now,
-    tell: (text, subject, level) => {
+    tell: (text, subject, level, code, ends) => {
       const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
-      // An action's first event is a warning. Mark it as the cause of the container events that follow.
-      const mark = level === 'warning' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
+      // Mark the start of an action as the cause of the container events that follow.
+      const mark = code === 'action.started' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
+      const closing = ends === undefined ? {} : { ends };
       monitor.tell({
         at: Date.now(),
         source: 'paws-top',

@@ -79,13 +79,15 @@ async function applyProfileChange(context: ProfileChangeContext): Promise<number
     else stderr.write(`${why}\n`);
     return exitCode;
   };
-  if (plan.missing.length > 0) return fail('precondition.profile-blocked', plan.missing.join('\n'));
+  const failBlocked = ({ missing, missingCodes }: ProfilePlan) =>
+    fail(missingCodes[0] ?? 'precondition', missing.join('\n'));
+  if (plan.missing.length > 0) return failBlocked(plan);
   if (plan.steps.length === 0) return succeed();
   if (!flags.yes) {
     if (!(await confirmChange(context)))
       return fail('precondition.not-confirmed', 'cancelled; nothing was changed', signal.aborted ? 130 : 1);
     const now = await context.makePlan();
-    if (now.missing.length > 0) return fail('precondition.profile-blocked', now.missing.join('\n'));
+    if (now.missing.length > 0) return failBlocked(now);
     if (JSON.stringify(now.steps) !== JSON.stringify(plan.steps))
       return fail(
         'precondition.plan-changed',

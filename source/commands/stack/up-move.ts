@@ -64,7 +64,11 @@ export function createLeadershipMover(options: {
         };
         progress.detail('finding the current leaders');
         await means
-          .until(() => findBlocker() === null, { deadlineMs: pollTimeoutMs, what: 'a failover candidate is ready', signal })
+          .until(() => findBlocker() === null, {
+            deadlineMs: pollTimeoutMs,
+            what: 'a failover candidate is ready',
+            signal,
+          })
           .catch((error: unknown) => {
             if (!(error instanceof StackError) || error.kind !== 'timeout') throw error;
             throw new StackError('precondition.no-candidate', findBlocker() ?? error.message, { cause: error });
@@ -76,7 +80,8 @@ export function createLeadershipMover(options: {
         progress.detail('finding the current leaders');
         const plan = await waitForReadyPlan(means, profile, { patienceMs, signal, say: progress.note });
         signal.throwIfAborted();
-        if (plan.missing.length > 0) throw new StackError('precondition.profile-blocked', plan.missing.join('\n'));
+        if (plan.missing.length > 0)
+          throw new StackError(plan.missingCodes[0] ?? 'precondition', plan.missing.join('\n'));
         const { note: say, detail: onDetail } = progress;
         await runProfile({ means, plan, signal, say, onDetail, onStep: ({ text }) => onDetail(text) });
       }),
