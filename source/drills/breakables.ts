@@ -8,5 +8,5 @@ const loaded = await Promise.all(
 
 /** Each system's drill support, by system name. All of it is loaded when this module is first imported. */
 export const drillSupportBySystem: ReadonlyMap<string, DrillSupport> = new Map(
-  loaded.flatMap(([name, breakable]) => (breakable === undefined ? [] : [[name, breakable] as const])),
+  loaded.flatMap(([name, support]) => (support === undefined ? [] : [[name, support] as const])),
 );

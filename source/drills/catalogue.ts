@@ -6,10 +6,10 @@ import { systems, systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './breakables.ts';
 import { measuredSystems, systemsInOrder, writesOf } from './measured.ts';
 
-/** Applies `held` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
-export function buildExpectation(system: MeasuredSystem, held: ExpectationOverrides): Expectation {
+/** Applies `overrides` to a system's default expectation: recovery within its target, and no data loss if it guarantees that. */
+export function buildExpectation(system: MeasuredSystem, overrides: ExpectationOverrides): Expectation {
   const { targetMs, loss } = writesOf(system);
-  const { change, ...rest } = held;
+  const { change, ...rest } = overrides;
   return { targetMs, change, loss, outage: 'expected', ...rest };
 }
 
@@ -17,11 +17,10 @@ const systemDrills: readonly Drill[] = systemsInOrder().flatMap((name) =>
   (drillSupportBySystem.get(name)?.drills ?? []).map((definition) => ({
     ...definition,
     expects: Object.fromEntries(
-      Object.entries(definition.expects).map(([system, held]) => [system, buildExpectation(system, held)]),
+      Object.entries(definition.expects).map(([system, overrides]) => [system, buildExpectation(system, overrides)]),
     ),
   })),
 );
-/** True for drills that only degrade the network. */
 const isNetworkOnly = ({ breaks }: Drill): boolean => breaks.every(({ fault }) => isNetworkFault(fault));
 
 /** The leader role of each system that accepts writes, in registration order. */

@@ -41,6 +41,8 @@ export type ChainStack = { readonly seen: StackState; readonly hasApps: boolean 
 /** `fail` takes a path relative to the step or fault being read. */
 type ParseContext = { readonly stack: ChainStack | undefined; fail(path: Path, problem: string): never };
 
+type BreakEntry = Extract<StepEntry, { break: unknown }>;
+
 const defaultWithinMs = 60_000;
 
 /**
@@ -52,14 +54,11 @@ export function parseChain(text: string, path: string, stack?: ChainStack): Chai
   // Treat no-break spaces (common in text copied from web pages) as spaces. Safe, as drill files hold no passwords.
   const document = parseUserDocument(text.replaceAll('\u00A0', ' '), path);
   const [duplicate] = document.duplicates;
-  if (duplicate !== undefined) throw new StackError('usage', duplicate);
+  if (duplicate !== undefined) throw new StackError('usage.duplicate-key', duplicate);
   const file = validate(drillFileSchema, document);
   const name = file.name ?? basename(path, extname(path));
   const apps = file.app ?? [];
-  const context: ParseContext = {
-    stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 },
-    fail: document.fail,
-  };
+  const context = { stack: stack && { ...stack, hasApps: stack.hasApps || apps.length > 0 }, fail: document.fail };
   const steps = file.steps.map((entry, index) => stepOf(entry, name, index + 1, childContext(context, 'steps', index)));
   if (!steps.some(({ kind }) => kind === 'drill')) document.fail([], 'at least one step must be a drill or a break');
   return { name, steps, apps };
@@ -89,7 +88,7 @@ function stepOf(entry: StepEntry, chain: string, number: number, context: ParseC
 function idOf(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
   const known = drillCatalogue.map(({ id }) => id);
-  if (!known.includes(name.toLowerCase())) fail(['drill'], `there is no drill ${quote(name)}${suggest(name, known)}`);
+  if (!known.includes(name.toLowerCase())) fail(['drill'], `unknown drill ${quote(name)}${suggest(name, known)}`);
   return [name.toLowerCase(), ...member].join(':');
 }
 
@@ -112,17 +111,12 @@ function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainS
     fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`);
   }
   if (limits.app !== undefined && !hasApps) {
-    fail(['expect', 'app'], '"expect" has limits for app, but no application is named; add "app:" or use --app');
+    fail(['expect', 'app'], '"expect" has limits for app, but no application is configured; add "app:" or use --app');
   }
 }
 
 /** Builds the drill for a step that defines its own fault or list of faults. */
-function customDrill(
-  entry: Extract<StepEntry, { break: unknown }>,
-  chain: string,
-  number: number,
-  context: ParseContext,
-): Drill {
+function customDrill(entry: BreakEntry, chain: string, number: number, context: ParseContext): Drill {
   const breaks =
     'target' in entry
       ? [breakOf({ ...entry, fault: entry.break }, context)]
@@ -138,7 +132,7 @@ function customDrill(
   );
   const measured = explicit.length > 0 ? explicit : measuredSystems().filter((system) => byMember.includes(system));
   if (measured.length === 0 && state !== undefined) {
-    context.fail(['break'], 'the target does not show which system to measure; name one under "expect"');
+    context.fail(['break'], 'cannot determine which system to measure for this target; name one under "expect"');
   }
   const beyondTolerance = entry['beyond-tolerance'] ?? false;
   const hold = entry.hold ?? (breaks.some(({ fault }) => findRequestFault(fault.kind) === null) ? 'recovered' : 'none');
@@ -166,13 +160,11 @@ const optionsByFault: Readonly<Partial<Record<Fault['kind'], readonly (keyof Fau
 };
 
 function breakOf(entry: FaultEntry, context: ParseContext): FaultInjection {
-  const allowedOptions = optionsByFault[entry.fault] ?? [];
+  const allowed = optionsByFault[entry.fault] ?? [];
+  const hint = allowed.length === 0 ? '' : ` (valid: ${allowed.join(', ')})`;
   for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
-    if (entry[key] === undefined || allowedOptions.includes(key)) continue;
-    context.fail(
-      [key],
-      `${entry.fault} takes no "${key}"${allowedOptions.length === 0 ? '' : `; it takes ${allowedOptions.join(' and ')}`}`,
-    );
+    if (entry[key] === undefined || allowed.includes(key)) continue;
+    context.fail([key], `"${key}" is not an option of the ${entry.fault} fault${hint}`);
   }
   const target = targetOf(entry.target, context);
   return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
@@ -196,17 +188,17 @@ function faultOf(entry: FaultEntry, { fail }: ParseContext): Fault {
 }
 
 /** Parses a role, else a member name. Member names can contain dots too, such as `10.0.0.1` or Swarm's `shop_db.1`. */
-function targetOf(word: string, { stack, fail }: ParseContext): TargetSelector {
-  const role = roleSelectors().find((selector) => selector === word.toLowerCase());
+function targetOf(target: string, { stack, fail }: ParseContext): TargetSelector {
+  const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
-  if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(word))) {
-    fail(['target'], `there is no role ${quote(word)}${suggest(word, roleSelectors())}`);
+  if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
+    fail(['target'], `unknown role ${quote(target)}${suggest(target, roleSelectors())}`);
   }
-  if (stack !== undefined && systemOf(word, stack.seen) === null) {
+  if (stack !== undefined && systemOf(target, stack.seen) === null) {
     const members = systemNames.flatMap((system) => membersOf(stack.seen.snapshot, system).map(({ name }) => name));
-    fail(['target'], `there is no member ${quote(word)}${suggest(word, [...members, ...roleSelectors()])}`);
+    fail(['target'], `unknown member ${quote(target)}${suggest(target, [...members, ...roleSelectors()])}`);
   }
-  return { member: word };
+  return { member: target };
 }
 
 /** Uses the recovery target from the file, else the system's default. Any member may be the leader afterwards. */

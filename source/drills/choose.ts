@@ -23,22 +23,15 @@ export function drillsFor(state: StackState): readonly Drill[] {
   );
 }
 
-/**
- * Finds a drill by name. `slow-network:redis2` means that network drill, targeted at that member.
- * @throws StackError `usage`, listing the valid names
- */
+/** Finds a drill by name; `slow-network:redis2` aims a network drill at that member. @throws StackError `usage` */
 export function findDrill(drillName: string, state: StackState): Drill {
   const [id, name] = drillName.split(':', 2);
   const drills = drillsFor(state);
   const exactMatch = drills.find((one) => one.id === drillName);
   if (exactMatch !== undefined) return exactMatch;
   const drill = drills.find((one) => one.id === id) ?? drillCatalogue.find((one) => one.id === id);
-  if (drill === undefined) {
-    throw new StackError(
-      'usage',
-      `no drill is called "${drillName}"; there are ${drills.map((one) => one.id).join(', ')}`,
-    );
-  }
+  const ids = drills.map((one) => one.id).join(', ');
+  if (drill === undefined) throw new StackError('usage.unknown-drill', `unknown drill "${drillName}" (valid: ${ids})`);
   return name === undefined ? drill : targetAtMember(drill, name, state);
 }
 
@@ -47,19 +40,19 @@ function targetAtMember(drill: Drill, name: string, state: StackState): Drill {
   if (only === undefined || drill.breaks.length > 1 || !isNetworkFault(only.fault)) {
     const targetable = drillCatalogue.filter((one) => one.breaks.every(({ fault }) => isNetworkFault(fault)));
     const ids = targetable.map((one) => one.id).join(', ');
-    throw new StackError('usage', `"${drill.id}" chooses its target by role; a member can be named for ${ids}`);
+    throw new StackError('usage.fixed-target', `"${drill.id}" does not accept a member name; these drills do: ${ids}`);
   }
   const system = systemOf(name, state);
   const measuredSystem = system === null ? null : measuredSystemOf(system);
   if (measuredSystem === null) {
     const names = Object.keys(systems).flatMap((one) => membersOf(state.snapshot, one).map((member) => member.name));
-    throw new StackError('usage', `no member is called "${name}"; there are ${names.join(', ')}`);
+    throw new StackError('usage.unknown-member', `unknown member "${name}" (valid: ${names.join(', ')})`);
   }
   const [{ outage = 'expected' } = {}] = Object.values(drill.expects);
   return {
     ...drill,
     id: `${drill.id}:${name}`,
-    does: `${drill.label[0]?.toUpperCase()}${drill.label.slice(1)}, at ${name}.`,
+    does: `Degrades the network of ${name} (${drill.label}).`,
     breaks: [{ fault: only.fault, target: { member: name } }],
     expects: { [measuredSystem]: buildExpectation(measuredSystem, { change: 'either', outage }) },
   };

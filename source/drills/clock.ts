@@ -1,9 +1,6 @@
 import type { Engine, EngineEvent, Skew } from '../engine/types.ts';
 
-/**
- * Converts epoch ms to this process's monotonic clock using their current offset, so earlier wall clock changes do not
- * matter. `skewMs` is how far ahead the source clock is. Accurate to about 1 ms.
- */
+/** Converts epoch ms to monotonic ms by the clocks' current offset. `skewMs` is how far ahead the source clock is. */
 export const toMonotonicMs = (epochMs: number, skewMs = 0): number =>
   epochMs - skewMs + (performance.now() - Date.now());
 
@@ -17,10 +14,7 @@ export type InjectionWatch = {
   readonly ready: Promise<void>;
   /** How far the engine's clock is ahead of ours, in ms; 0 if it is the same clock. Valid after `ready`. */
   skewMs(): number;
-  /**
-   * Resolves with the time (epoch ms, engine clock) of the container's first event with one of these actions at or
-   * after `sinceEpochMs` (our clock). Resolves with null if none arrives within `waitMs`.
-   */
+  /** Resolves with the engine's time of the first such event since `sinceEpochMs` (our clock); null after `waitMs`. */
   timeOf(containerId: string, actions: readonly string[], sinceEpochMs: number, waitMs: number): Promise<number | null>;
   close(): void;
 };
@@ -70,8 +64,6 @@ export function watchInjection(engine: Pick<Engine, 'events' | 'skew'>): Injecti
         waiters.add(checkEvents);
         checkEvents();
       }),
-    close() {
-      closing.abort();
-    },
+    close: () => closing.abort(),
   };
 }

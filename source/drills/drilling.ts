@@ -1,26 +1,13 @@
 import type { App } from '../base/app.ts';
 import { toProblem } from '../base/errors.ts';
-import type {
-  Drill,
-  DrillContext,
-  DrillFacts,
-  DrillPlan,
-  DrillReport,
-  StackState,
-} from '../systems/kit/drills/types.ts';
+import type { Drill, DrillFacts, DrillPlan, DrillReport, StackState } from '../systems/kit/drills/types.ts';
 import { emptyDrillFacts, readDrillFacts, readNetem } from './facts.ts';
 import { openJournal } from './journal/journal.ts';
 import { planDrill } from './plan.ts';
 import { saveDrillReport } from './report/history.ts';
-import { runDrill } from './run.ts';
+import { type DrillRunOptions, runDrill } from './run.ts';
 
-export type DrillRunnerOptions = {
-  readonly ground: DrillContext;
-  /** The command line that starts this program as the watchdog. */
-  readonly deadManArgv: readonly string[];
-  /** Builds the helper image that network faults need, unless it exists. */
-  readonly ensureNettools: (onStep: (text: string) => void) => Promise<void>;
-};
+export type DrillRunnerOptions = Pick<DrillRunOptions, 'ground' | 'deadManArgv' | 'ensureNettools'>;
 
 /** Plans drills for one stack from the known facts, runs them one at a time, and saves each report. */
 export type DrillRunner = {
@@ -30,7 +17,7 @@ export type DrillRunner = {
   facts(): DrillFacts;
   run(
     plan: DrillPlan,
-    runOptions: Pick<Parameters<typeof runDrill>[0], 'perSecond' | 'onProgress' | 'signal'> & {
+    runOptions: Pick<DrillRunOptions, 'perSecond' | 'onProgress' | 'signal'> & {
       /** If absent or empty, the project's applications are used. */
       readonly apps?: readonly App[];
     },
@@ -58,23 +45,14 @@ export function createDrillRunner({ ground, deadManArgv, ensureNettools }: Drill
       const replan = (state: StackState, last: Partial<DrillFacts>) =>
         planDrill(plan.drill, state, { ...facts, ...last, running: null });
       const apps = async () => (runOptions.apps?.length ? runOptions.apps : ground.apps());
-      const report = await runDrill({
-        ...runOptions,
-        apps,
-        plan,
-        lookAgain,
-        replan,
-        ground,
-        journal,
-        deadManArgv,
-        ensureNettools,
-      });
+      const dependencies = { lookAgain, replan, ground, journal, deadManArgv, ensureNettools };
+      const report = await runDrill({ ...runOptions, apps, plan, ...dependencies });
       try {
         await saveDrillReport(env, project, report);
         return report;
       } catch (error) {
         // Return the measurements even though saving failed.
-        const text = `this report could not be kept: ${toProblem(error).message}`;
+        const text = `cannot save this report: ${toProblem(error).message}`;
         const atMs = Date.parse(report.endedAt) - Date.parse(report.injectedAt ?? report.endedAt);
         return { ...report, timeline: [...report.timeline, { atMs, source: 'paws-top', text }] };
       }

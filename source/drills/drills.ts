@@ -19,7 +19,7 @@ export type DrillControllerDependencies = {
 /** Creates the TUI's drill controller. Its dependencies are loaded and connected once, on first use. */
 export function createDrills(options: {
   readonly open: () => Promise<DrillControllerDependencies>;
-  /** The left-behind journal entries found at startup. */
+  /** The journal entries that earlier runs left behind, as found at startup. */
   readonly left: readonly JournalEntry[];
   readonly perSecond: number;
 }): Drills {
@@ -63,8 +63,8 @@ export function createDrills(options: {
     asks: () => appNames,
     start(plan) {
       if (running !== null)
-        throw new StackError('precondition', `${progress.get()?.plan.drill.id ?? 'a drill'} still runs`);
-      if (dependencies === null) throw new StackError('precondition', 'the engine is still being looked at: try again');
+        throw new StackError('precondition.busy', `${progress.get()?.plan.drill.id ?? 'a drill'} is still running`);
+      if (dependencies === null) throw new StackError('precondition.not-ready', 'drills are still loading; try again');
       const stop = new AbortController();
       const runOptions = { apps, perSecond: options.perSecond, onProgress: progress.publish, signal: stop.signal };
       const ended = dependencies.drilling.run(plan, runOptions).finally(() => {

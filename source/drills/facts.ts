@@ -6,13 +6,7 @@ import { hasNetem } from './faults/fault-network.ts';
 import { isLedgerOnlyEntry, isLeftBehind } from './journal/heal.ts';
 import { isOnEngine, type Journal } from './journal/journal.ts';
 
-/** The initial facts, before anything has been read. */
-export const emptyDrillFacts: DrillFacts = {
-  netem: null,
-  remote: null,
-  journal: [],
-  running: null,
-};
+export const emptyDrillFacts: DrillFacts = { netem: null, remote: null, journal: [], running: null };
 
 /** Reads the planning facts that a snapshot lacks. Keeps `netem` from `before`, since the kernel does not change. */
 export async function readDrillFacts(context: DrillContext, journal: Journal, before: DrillFacts): Promise<DrillFacts> {

@@ -1,5 +1,5 @@
 /** Formats drill measurements for sentences and tables. All functions are pure; null is shown as a dash. */
-import { none } from '../base/format.ts';
+import { count, none } from '../base/format.ts';
 import type { Prediction } from '../systems/kit/drills/types.ts';
 
 /** Formats a duration: `812 ms`, `20.6 s`, `152 s`. A negative duration keeps its sign. */
@@ -13,11 +13,19 @@ export function formatDrillDuration(ms: number | null): string {
 /** Formats a configured time limit: `60 s`, `2.5 s`, `500 ms`. */
 export const formatTimeLimit = (ms: number): string => (ms < 1000 ? `${Math.round(ms)} ms` : `${short(ms)} s`);
 
-/** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `writes go on` if no downtime is expected. */
+/** Formats a predicted range: `18–24 s`, `0.2–2.5 s`, `150–400 ms`, or `no downtime`. */
 export function formatPredictedRange({ minMs, maxMs }: Pick<Prediction, 'minMs' | 'maxMs'>): string {
-  if (maxMs === 0) return 'writes go on';
+  if (maxMs === 0) return 'no downtime';
   return maxMs < 1000 ? `${Math.round(minMs)}–${Math.round(maxMs)} ms` : `${short(minMs)}–${short(maxMs)} s`;
 }
+
+/** Formats data loss as the value after a label: `0 writes`, `1 write`, `unknown`. */
+export const formatLostWrites = (lost: number | null): string =>
+  lost === null ? 'unknown' : `${count(lost)} ${lost === 1 ? 'write' : 'writes'}`;
+
+/** Formats data loss as a phrase: `no data loss`, `3 writes lost`, `data loss unknown`. */
+export const describeLostWrites = (lost: number | null): string =>
+  lost === null ? 'data loss unknown' : lost === 0 ? 'no data loss' : `${formatLostWrites(lost)} lost`;
 
 const short = (ms: number): string => (ms / 1000).toFixed(1).replace(/\.0$/, '');
 

@@ -23,7 +23,7 @@ export function hostPartitionDrills({ snapshot, report }: StackState): readonly 
     return {
       id: `host-cut:${host}`,
       label: `cut off ${host}`,
-      does: `Cuts the whole host ${host} from the other hosts by its firewall, with all that runs on it.`,
+      does: `Uses the firewall of ${host} to cut that host and all its containers off from the other hosts.`,
       breaks: members.map((member) => ({ fault: { kind: 'partition', from: 'all', host }, target: { member } })),
       expects: Object.fromEntries(expects),
       ...holdUntilRecovered,

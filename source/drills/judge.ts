@@ -1,5 +1,5 @@
 import { count, plural } from '../base/format.ts';
-import type { DrillVerdict, Expectation, SystemResult } from '../systems/kit/drills/types.ts';
+import type { DrillReason, DrillReport, Expectation, SystemResult } from '../systems/kit/drills/types.ts';
 import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from './format-durations.ts';
 
 /** A system's measurements and the expectation that they are judged against. */
@@ -22,8 +22,6 @@ export type Measurement = Pick<
 };
 
 export type DrillEvidence = {
-  /** The reasons why the drill was not run. Empty if it ran. */
-  readonly missing: readonly string[];
   /** The user stopped the drill early. */
   readonly stopped: boolean;
   /** Another process undid the fault early. */
@@ -34,12 +32,9 @@ export type DrillEvidence = {
   readonly systems: readonly Measurement[];
 };
 
-export type Judgement = {
-  readonly verdict: DrillVerdict;
-  /** The explanation, in one or a few sentences. */
-  readonly why: string;
+export type Judgement = Pick<DrillReport, 'verdict' | 'why' | 'codes'> & {
   /** In the same order as in the evidence. */
-  readonly systems: readonly Pick<SystemResult, 'system' | 'asPredicted' | 'failures'>[];
+  readonly systems: readonly Pick<SystemResult, 'system' | 'asPredicted' | 'failures' | 'failureCodes'>[];
 };
 
 /** When no outage is expected, gaps between writes up to this long are tolerated, in ms. */
@@ -47,114 +42,101 @@ const toleratedGapMs = 1_000;
 /** Writes stalled for this many ms at the end count as a second outage, of unknown length. */
 const stalledAtEndMs = 5_000;
 
-/**
- * Computes a drill's verdict. A definite failure takes precedence over missing measurements. A time outside the
- * prediction is mentioned, but is not a failure. Has no side effects.
- */
+export const notHealedReason: DrillReason = { code: 'drill.not-healed', text: 'The stack is not fully healed' };
+export const stoppedReason: DrillReason = { code: 'drill.stopped', text: 'The drill was stopped before it finished' };
+
+/** Returns a list with one reason if the condition holds, else an empty list. */
+export const reasonIf = (condition: boolean, code: string, text: string): readonly DrillReason[] =>
+  condition ? [{ code, text }] : [];
+export const reasonTexts = (reasons: readonly DrillReason[]): string[] => reasons.map(({ text }) => text);
+export const reasonCodes = (reasons: readonly DrillReason[]): string[] => reasons.map(({ code }) => code);
+export const joinSentences = (texts: readonly string[]): string =>
+  texts.map((text) => text.replace(/\.?$/, '.')).join(' ');
+
+/** Computes the verdict. A failure outranks missing measurements. A time outside the prediction is not a failure. */
 export function judgeDrill(evidence: DrillEvidence): Judgement {
-  if (evidence.missing.length > 0) return { verdict: 'not-run', why: joinSentences(evidence.missing), systems: [] };
-  const systems = evidence.systems.map((measurement) => {
-    const inconclusive = inconclusiveReasonsOf(measurement, evidence);
-    return {
-      one: measurement,
-      unclear: inconclusive,
-      failures: failuresOf(measurement, evidence),
-      asPredicted: asPredicted(measurement, evidence),
-    };
-  });
-  const failures = [
-    ...systems.flatMap((each) => each.failures),
-    ...(evidence.healed ? [] : ['Not everything is healed']),
+  const bySystem = evidence.systems.map((measurement) => failuresOf(measurement, evidence));
+  const failures = [...bySystem.flat(), ...(evidence.healed ? [] : [notHealedReason])];
+  const reasons = [
+    ...failures,
+    ...(evidence.stopped ? [stoppedReason] : []),
+    ...reasonIf(evidence.meddled, 'drill.healed-externally', 'Another process undid the fault during the measurement'),
+    ...evidence.systems.flatMap((measurement) => inconclusiveReasonsOf(measurement, evidence)),
+    ...reasonIf(evidence.systems.length === 0, 'drill.nothing-measured', 'No system was measured'),
   ];
-  const inconclusive = [
-    ...(evidence.stopped ? ['It was stopped before its end'] : []),
-    ...(evidence.meddled ? ['Somebody else undid the fault while it was measured'] : []),
-    ...systems.flatMap((each) => each.unclear),
-    ...(systems.length === 0 ? ['Nothing was measured'] : []),
-  ];
-  const verdict = failures.length > 0 ? 'failed' : inconclusive.length > 0 ? 'inconclusive' : 'passed';
-  const why =
-    verdict === 'passed'
-      ? systems.map(({ one, ...each }) => describePass(one, each.asPredicted, evidence))
-      : [...failures, ...inconclusive];
+  const texts = reasons.length > 0 ? reasonTexts(reasons) : evidence.systems.map((one) => describePass(one, evidence));
   return {
-    verdict,
-    why: joinSentences(why),
-    systems: systems.map(({ one, failures: own, asPredicted: inside }) => ({
-      system: one.system,
-      failures: own,
-      asPredicted: inside,
+    verdict: failures.length > 0 ? 'failed' : reasons.length > 0 ? 'inconclusive' : 'passed',
+    why: joinSentences(texts),
+    codes: reasonCodes(reasons),
+    systems: evidence.systems.map((measurement, index) => ({
+      system: measurement.system,
+      asPredicted: isAsPredicted(measurement, evidence),
+      failures: reasonTexts(bySystem[index] ?? []),
+      failureCodes: reasonCodes(bySystem[index] ?? []),
     })),
   };
 }
 
-const joinSentences = (texts: readonly string[]): string => texts.map((text) => text.replace(/\.?$/, '.')).join(' ');
-
 const hasBaselineWrites = ({ survivedMs, writes }: Measurement): boolean =>
   survivedMs.some((at) => at < 0) || (writes.lost === null && writes.acked > 0);
 
-/** Returns the reasons why a system's result is inconclusive. */
-function inconclusiveReasonsOf(measurement: Measurement, { stopped, healingMs }: DrillEvidence): string[] {
-  const { system, expects, writes } = measurement;
-  if (!hasBaselineWrites(measurement)) return [`${system}: no write from before the fault is there to compare with`];
-  const isHealedEarly = expects.outage === 'until-healed' && (healingMs === null || healingMs <= measurement.stopsByMs);
-  const isLeaderUnknown =
-    expects.change !== 'either' && (measurement.leaderBefore === null || measurement.leaderAfter === null);
-  const { stalledMs = 0 } = measurement;
-  const isStalled = measurement.phases.writableMs !== null && stalledMs >= stalledAtEndMs && !measurement.full;
+/** Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no baseline. */
+const isTimingValid = (measurement: Measurement, { stopped, meddled }: DrillEvidence): boolean =>
+  !stopped && !meddled && !measurement.full && hasBaselineWrites(measurement);
+
+function inconclusiveReasonsOf(measurement: Measurement, { stopped, healingMs }: DrillEvidence): DrillReason[] {
+  const { system, expects, writes, phases, leaderBefore, leaderAfter, full, stopsByMs, stalledMs = 0 } = measurement;
+  if (!hasBaselineWrites(measurement))
+    return [{ code: 'drill.no-baseline', text: `${system}: no test write from before the fault was found` }];
+  const isHealedEarly = !stopped && expects.outage === 'until-healed' && (healingMs === null || healingMs <= stopsByMs);
+  const isLeaderUnknown = expects.change !== 'either' && (leaderBefore === null || leaderAfter === null);
+  const isStalled = phases.writableMs !== null && stalledMs >= stalledAtEndMs && !full;
+  const [stalled, when] = [formatDrillDuration(stalledMs), leaderBefore === null ? 'before' : 'after'];
   return [
-    ...(isStalled ? [`${system}: writes stopped again ${formatDrillDuration(stalledMs)} before the drill ended`] : []),
-    ...(writes.lost === null
-      ? [`${system}: nobody could read back what was written, so what was lost is not known`]
-      : []),
-    ...(measurement.full ? [`${system}: the ledger was full before the end: write less often, with --rate`] : []),
-    ...(isHealedEarly && !stopped ? [`${system}: healed before writes were bound to stop, so nothing was seen`] : []),
-    ...(isLeaderUnknown
-      ? [`${system}: who led ${measurement.leaderBefore === null ? 'before' : 'afterwards'} is not known`]
-      : []),
-  ];
+    ...reasonIf(isStalled, 'drill.writes-stalled', `writes stopped again ${stalled} before the drill ended`),
+    ...reasonIf(writes.lost === null, 'drill.loss-unknown', 'data loss is unknown: the test writes were not read back'),
+    ...reasonIf(full, 'drill.too-many-writes', 'the drill reached its limit of test writes; use a lower --rate'),
+    ...reasonIf(isHealedEarly, 'drill.healed-early', 'the fault was undone before writes were expected to stop'),
+    ...reasonIf(isLeaderUnknown, 'drill.leader-unknown', `the leader ${when} the fault is unknown`),
+  ].map(({ code, text }) => ({ code, text: `${system}: ${text}` }));
 }
 
 /** Returns the expectations that a system definitely violated. */
-function failuresOf(measurement: Measurement, { stopped, meddled, healingMs }: DrillEvidence): string[] {
+function failuresOf(measurement: Measurement, evidence: DrillEvidence): DrillReason[] {
   const { system, expects, writes, outageMs, leaderBefore, leaderAfter } = measurement;
-  const failures: string[] = [];
-  if ((writes.unexpected ?? 0) > 0)
-    failures.push(`${system}: ${plural(writes.unexpected ?? 0, 'id')} read back that nobody ever wrote`);
-  if (expects.loss === 'none' && (writes.lost ?? 0) > 0) failures.push(`${system}: ${describeDataLoss(measurement)}`);
-  // Timing and leader checks are meaningless if the drill was cut short, was interfered with, or has no baseline.
-  if (stopped || meddled || measurement.full || !hasBaselineWrites(measurement)) return failures;
+  const { healingMs } = evidence;
+  const failures: DrillReason[] = [];
+  const fail = (code: string, text: string) => failures.push({ code, text: `${system}: ${text}` });
+  if (writes.unexpected)
+    fail(
+      'drill.unexpected-writes',
+      `found ${plural(writes.unexpected, 'test write')} that had failed or never been sent`,
+    );
+  if (expects.loss === 'none' && writes.lost) fail('drill.data-loss', describeDataLoss(measurement));
+  if (!isTimingValid(measurement, evidence)) return failures;
 
   const tookMs = recoveryMs(measurement, healingMs);
-  if (tookMs === null && writes.lost !== null) failures.push(`${system} did not become writable again`);
-  if (tookMs !== null && tookMs > expects.targetMs)
-    failures.push(
-      `${system} writable ${formatDrillDuration(tookMs)} after ${recoveryStartLabel(measurement)}, target ${formatTimeLimit(expects.targetMs)}`,
-    );
-  if (measurement.fitful && outageMs !== null && outageMs > expects.targetMs)
-    failures.push(
-      `${system}: writes stopped for ${formatDrillDuration(outageMs)}, target ${formatTimeLimit(expects.targetMs)}`,
-    );
-
+  const start = expects.outage === 'until-healed' ? 'healing' : 'the fault';
+  const target = `(target ${formatTimeLimit(expects.targetMs)})`;
+  const downtime = `downtime (RTO) was ${formatDrillDuration(outageMs)}`;
   const maxGapMs = Math.max(toleratedGapMs, measurement.predicted.maxMs);
-  if (expects.outage === 'none' && outageMs !== null && outageMs > maxGapMs)
-    failures.push(
-      `${system}: writes were to go on, but stopped for ${formatDrillDuration(outageMs)} (at most ${formatTimeLimit(maxGapMs)})`,
-    );
+  if (tookMs === null && writes.lost !== null) fail('drill.not-writable', 'writes did not resume');
+  if (tookMs !== null && tookMs > expects.targetMs)
+    fail('drill.slow-recovery', `writes resumed only ${formatDrillDuration(tookMs)} after ${start} ${target}`);
+  if (measurement.fitful && (outageMs ?? 0) > expects.targetMs) fail('drill.long-downtime', `${downtime} ${target}`);
+  if (expects.outage === 'none' && (outageMs ?? 0) > maxGapMs)
+    fail('drill.unexpected-downtime', `${downtime}, but none was expected (limit ${formatTimeLimit(maxGapMs)})`);
   if (expects.outage === 'until-healed' && healingMs !== null) {
-    const unexpectedWrites = measurement.survivedMs.filter((at) => at > measurement.stopsByMs && at < healingMs);
-    if (unexpectedWrites.length > 0)
-      failures.push(
-        `${system}: no write was to last before the healing, but ${count(unexpectedWrites.length)} did, the first ${formatDrillDuration(Math.min(...unexpectedWrites))} after the fault`,
-      );
+    const accepted = measurement.survivedMs.filter((at) => at > measurement.stopsByMs && at < healingMs);
+    const found = `${plural(accepted.length, 'write')} succeeded, starting ${formatDrillDuration(Math.min(...accepted))} after the fault`;
+    if (accepted.length > 0) fail('drill.writes-not-blocked', `writes should have stopped until healing, but ${found}`);
   }
-
-  if (leaderBefore !== null && leaderAfter !== null) {
-    if (expects.change === 'new-leader' && leaderAfter === leaderBefore)
-      failures.push(`${system}: a new leader was expected, but ${leaderBefore} leads as before`);
-    if (expects.change === 'same-leader' && leaderAfter !== leaderBefore)
-      failures.push(`${system}: ${leaderBefore} was expected to stay leader, but ${leaderAfter} leads`);
-  }
+  if (leaderBefore === null || leaderAfter === null) return failures;
+  if (expects.change === 'new-leader' && leaderAfter === leaderBefore)
+    fail('drill.leader-unchanged', `a new leader was expected, but ${leaderBefore} is still the leader`);
+  if (expects.change === 'same-leader' && leaderAfter !== leaderBefore)
+    fail('drill.unexpected-failover', `${leaderBefore} was expected to stay leader, but ${leaderAfter} took over`);
   return failures;
 }
 
@@ -163,40 +145,37 @@ function recoveryMs({ expects, phases }: Measurement, healingMs: number | null):
   if (phases.writableMs === null) return null;
   return expects.outage === 'until-healed' ? Math.max(0, phases.writableMs - (healingMs ?? 0)) : phases.writableMs;
 }
-const recoveryStartLabel = ({ expects }: Measurement): string =>
-  expects.outage === 'until-healed' ? 'the healing' : 'the fault';
 
 /** Whether the measured time is within the prediction. Null if it was not measured. */
-function asPredicted(measurement: Measurement, { stopped, meddled }: DrillEvidence): boolean | null {
-  if (stopped || meddled || measurement.full || !hasBaselineWrites(measurement)) return null;
+function isAsPredicted(measurement: Measurement, evidence: DrillEvidence): boolean | null {
+  if (!isTimingValid(measurement, evidence)) return null;
   const { predicted, outageMs, phases } = measurement;
   if (predicted.maxMs === 0) return outageMs === null ? null : outageMs <= toleratedGapMs;
   if (measurement.fitful) return outageMs === null ? null : outageMs <= predicted.maxMs;
-  return phases.writableMs === null
-    ? null
-    : phases.writableMs >= predicted.minMs && phases.writableMs <= predicted.maxMs;
+  const { writableMs } = phases;
+  return writableMs === null ? null : writableMs >= predicted.minMs && writableMs <= predicted.maxMs;
 }
 
-function describePass(measurement: Measurement, inside: boolean | null, { healingMs }: DrillEvidence): string {
-  const { system, expects, predicted, outageMs, phases, twoPrimariesMs, writes } = measurement;
-  const mismatchNote = 'either the stack or the model is wrong';
-  const mismatchSuffix = inside === false ? `: ${mismatchNote}` : '';
-  const recoveryText =
-    measurement.fitful && predicted.maxMs > 0
-      ? `${system}: writes stopped for ${formatDrillDuration(outageMs)} at most, predicted up to ${formatTimeLimit(predicted.maxMs)}${mismatchSuffix}`
-      : predicted.maxMs === 0
-        ? inside === false
-          ? `${system} was to go on taking writes, but they stopped for ${formatDrillDuration(outageMs)}: ${mismatchNote}`
-          : `${system}: writes went on (longest gap ${formatDrillDuration(outageMs)})`
-        : inside === false
-          ? `${system} writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)}: ${mismatchNote}`
-          : expects.outage === 'until-healed'
-            ? `${system} took no writes until it was healed, as expected, and was writable ${formatDrillDuration(recoveryMs(measurement, healingMs))} after that`
-            : `${system} writable after ${formatDrillDuration(phases.writableMs)} (target ${formatTimeLimit(expects.targetMs)}, predicted ${formatPredictedRange(predicted)})`;
-  const splitBrainText =
-    twoPrimariesMs > 0 ? [`two members took writes for ${formatDrillDuration(twoPrimariesMs)}`] : [];
-  const lost = (writes.lost ?? 0) > 0 ? describeDataLoss(measurement) : 'no acknowledged write lost';
-  return [recoveryText, ...splitBrainText, lost].join(inside === false ? '; ' : ', ');
+function describePass(measurement: Measurement, evidence: DrillEvidence): string {
+  const { system, twoPrimariesMs, writes } = measurement;
+  const splitBrain = twoPrimariesMs > 0 ? [`split brain for ${formatDrillDuration(twoPrimariesMs)}`] : [];
+  const lost = writes.lost ? describeDataLoss(measurement) : 'no data loss';
+  return `${system}: ${[describeRecovery(measurement, evidence), ...splitBrain, lost].join(', ')}`;
+}
+
+function describeRecovery(measurement: Measurement, evidence: DrillEvidence): string {
+  const { expects, predicted, outageMs, phases } = measurement;
+  const isMiss = isAsPredicted(measurement, evidence) === false;
+  const [gap, range] = [formatDrillDuration(outageMs), formatPredictedRange(predicted)];
+  const writable = `writable after ${formatDrillDuration(phases.writableMs)}`;
+  if (predicted.maxMs === 0)
+    return isMiss ? `downtime ${gap} (none was predicted)` : `no downtime (longest gap ${gap})`;
+  if (measurement.fitful)
+    return `downtime ${gap} (${isMiss ? 'above' : 'within'} the predicted maximum of ${formatTimeLimit(predicted.maxMs)})`;
+  if (isMiss) return `${writable} (outside the predicted ${range})`;
+  return expects.outage === 'until-healed'
+    ? `writes stopped as expected and resumed ${formatDrillDuration(recoveryMs(measurement, evidence.healingMs))} after healing`
+    : `${writable} (target ${formatTimeLimit(expects.targetMs)}, predicted ${range})`;
 }
 
 const describeDataLoss = ({ writes }: Measurement): string =>

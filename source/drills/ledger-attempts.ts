@@ -49,8 +49,6 @@ export function createAttemptLog(run: string, maxAttempts: number): AttemptLog {
       const ownLastAck = lastAck.get(member) ?? Number.NEGATIVE_INFINITY;
       return [...lastAck].some(([other, at]) => other !== member && at > ownLastAck);
     },
-    onEnd(listener) {
-      listeners.push(listener);
-    },
+    onEnd: (listener) => void listeners.push(listener),
   };
 }

@@ -26,28 +26,28 @@ type WriterOptions = {
   readonly store: LedgerStore;
   readonly member: string;
   readonly deadlineMs: number;
-  readonly notebook: AttemptLog;
+  readonly attemptLog: AttemptLog;
 };
 
 /**
  * Writes to one member over one connection, one operation at a time unless one hangs. Each turn attempts a write if the
  * member is believed to be writable, and otherwise checks whether it has become writable.
  */
-export function openLedgerWriter({ store, member, deadlineMs, notebook }: WriterOptions): LedgerWriter {
+export function openLedgerWriter({ store, member, deadlineMs, attemptLog }: WriterOptions): LedgerWriter {
   const stopping = new AbortController();
   const running = new Set<Promise<void>>();
   let current: LedgerConnection | null = null;
   /** The connections that have passed the writability check. */
   const verified = new WeakSet<LedgerConnection>();
   /** A connection opened while the member was healthy, which `insist` uses for writes without a timeout. */
-  let spare: { readonly line: LedgerConnection; readonly ready: Promise<boolean> } | null = null;
+  let spare: { readonly connection: LedgerConnection; readonly ready: Promise<boolean> } | null = null;
   let noTimeoutConnection: LedgerConnection | null = null;
   /** A token for the turn in progress. */
   let busy: object | null = null;
   let isNoTimeoutBusy = false;
   let writable = false;
-  let insisted = false;
-  let hung = { inRow: 0, at: 0 };
+  let isOldPrimary = false;
+  let hung = { consecutive: 0, at: 0 };
 
   const drop = (one = current) => {
     one?.close();
@@ -65,8 +65,8 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
   };
 
   const isBackingOff = () =>
-    hung.inRow >= store.mostHung &&
-    performance.now() - hung.at < (notebook.isSuperseded(member) ? backoffIntervalMs.old : backoffIntervalMs.primary);
+    hung.consecutive >= store.mostHung &&
+    performance.now() - hung.at < (attemptLog.isSuperseded(member) ? backoffIntervalMs.old : backoffIntervalMs.primary);
 
   function turn(): boolean {
     if (stopping.signal.aborted) return false;
@@ -74,9 +74,9 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
     if (busy !== null || isBackingOff()) return false;
     if (current?.isDead()) drop();
     // Once another member accepts writes, an unreachable member is no longer assumed to be the primary.
-    if (current === null && notebook.isSuperseded(member)) writable = false;
-    const attempt = writable || insisted ? notebook.note(member, insisted) : null;
-    if (attempt === null && notebook.isFull()) return false;
+    if (current === null && attemptLog.isSuperseded(member)) writable = false;
+    const attempt = writable || isOldPrimary ? attemptLog.note(member, isOldPrimary) : null;
+    if (attempt === null && attemptLog.isFull()) return false;
     const token = {};
     busy = token;
     const free = () => {
@@ -98,7 +98,7 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
         writable = await withDeadline(connection.check(), deadline);
       } catch (error) {
         drop(connection);
-        if (attempt !== null) notebook.end(attempt, { outcome: 'failed', why: `not sent: ${messageOf(error)}` });
+        if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: `not sent: ${messageOf(error)}` });
         return;
       } finally {
         clearTimeout(unblockTimer);
@@ -108,9 +108,9 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
         if (store.passes && (current === null || !verified.has(current))) current = connection;
         verified.add(connection);
       }
-      if (!writable && !insisted) {
+      if (!writable && !isOldPrimary) {
         if (store.passes) dropReadOnlyConnection(connection);
-        if (attempt !== null) notebook.end(attempt, { outcome: 'failed', why: 'not sent: it takes no writes' });
+        if (attempt !== null) attemptLog.end(attempt, { outcome: 'failed', why: 'not sent: read-only member' });
         return;
       }
       if (attempt === null) {
@@ -119,29 +119,29 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
           return;
         }
         deadline = performance.now() + deadlineMs;
-        attempt = notebook.note(member, insisted);
+        attempt = attemptLog.note(member, isOldPrimary);
         if (attempt === null) return;
       }
     }
     // Through a proxy, a write hangs on the single backend server, just as it would on a direct connection.
-    const movesOn = store.spread && !store.passes ? scheduleUnblock(connection, free) : undefined;
+    const unblockTimer = store.spread && !store.passes ? scheduleUnblock(connection, free) : undefined;
     const result = await withDeadline(connection.write(attempt.id), deadline).catch(
       (): WriteOutcome => ({ outcome: 'indeterminate', why: `no answer within ${deadlineMs} ms` }),
     );
-    clearTimeout(movesOn);
+    clearTimeout(unblockTimer);
     settle(attempt, result, connection);
   }
 
   function settle(attempt: MutableAttempt, result: WriteOutcome, connection: LedgerConnection): void {
-    notebook.end(attempt, result);
+    attemptLog.end(attempt, result);
     if (connection !== current) connection.close();
     if (result.outcome === 'acked') {
-      hung = { inRow: 0, at: 0 };
+      hung = { consecutive: 0, at: 0 };
       if (spare === null && !store.spread) openSpare();
       return;
     }
     if (result.outcome === 'indeterminate') {
-      hung = { inRow: hung.inRow + 1, at: performance.now() };
+      hung = { consecutive: hung.consecutive + 1, at: performance.now() };
       drop(connection);
     } else if (result.readOnly) {
       writable = false;
@@ -164,15 +164,15 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
         return false;
       },
     );
-    spare = { line: opened, ready };
+    spare = { connection: opened, ready };
     return spare;
   }
 
   async function turnWithoutTimeout(connection: LedgerConnection): Promise<void> {
-    const attempt = connection.isDead() ? null : notebook.note(member, true);
+    const attempt = connection.isDead() ? null : attemptLog.note(member, true);
     isNoTimeoutBusy = true;
     const result = attempt === null ? null : await untilStopped(connection.write(attempt.id), attempt.sentAt);
-    if (attempt !== null && result !== null) notebook.end(attempt, result);
+    if (attempt !== null && result !== null) attemptLog.end(attempt, result);
     if (result?.outcome !== 'acked') {
       connection.close();
       noTimeoutConnection = null;
@@ -186,7 +186,7 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
       let stop = () => {};
       const onStop = () => {
         const left = Math.max(0, sentAt + deadlineMs - performance.now());
-        stop = countdown(left, () => resolve({ outcome: 'indeterminate', why: 'no answer until writing ended' }));
+        stop = countdown(left, () => resolve({ outcome: 'indeterminate', why: 'no answer before the drill ended' }));
       };
       if (stopping.signal.aborted) onStop();
       else stopping.signal.addEventListener('abort', onStop, { once: true });
@@ -203,11 +203,11 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
     isBusy: () => busy !== null,
     turn,
     insist() {
-      if (insisted || store.spread) return;
-      insisted = true;
-      const held = spare === null || spare.line.isDead() ? openSpare() : spare;
+      if (isOldPrimary || store.spread) return;
+      isOldPrimary = true;
+      const held = spare === null || spare.connection.isDead() ? openSpare() : spare;
       held.ready.then((ready) => {
-        if (ready && !stopping.signal.aborted) noTimeoutConnection = held.line;
+        if (ready && !stopping.signal.aborted) noTimeoutConnection = held.connection;
       });
     },
     async stop() {
@@ -216,7 +216,7 @@ export function openLedgerWriter({ store, member, deadlineMs, notebook }: Writer
     },
     close() {
       stopping.abort();
-      for (const one of [current, spare?.line, noTimeoutConnection]) one?.close();
+      for (const one of [current, spare?.connection, noTimeoutConnection]) one?.close();
     },
   };
 }
@@ -228,7 +228,7 @@ const minTimeoutMs = 50;
 function withDeadline<T>(work: Promise<T>, deadline: number): Promise<T> {
   return new Promise((resolve, reject) => {
     const left = Math.max(minTimeoutMs, deadline - performance.now());
-    const stop = countdown(left, () => reject(new Error('no answer in time')));
+    const stop = countdown(left, () => reject(new Error('no answer before the timeout')));
     work.then(resolve, reject).finally(stop);
   });
 }

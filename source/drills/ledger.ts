@@ -5,8 +5,8 @@ import { openLedgerWriter } from './ledger-writer.ts';
 
 /** Creates a ledger that writes to the store's members at the given rate. The schedule does not drift, and skips missed ticks. */
 export function createLedger(store: LedgerStore, { access, run, perSecond, deadlineMs, most }: LedgerOptions): Ledger {
-  const notebook = createAttemptLog(run, most);
-  const writers = access.map(({ member: { name } }) => openLedgerWriter({ store, member: name, deadlineMs, notebook }));
+  const attemptLog = createAttemptLog(run, most);
+  const writers = access.map(({ member }) => openLedgerWriter({ store, member: member.name, deadlineMs, attemptLog }));
   let timer: NodeJS.Timeout | null = null;
   let next = 0;
 
@@ -32,7 +32,7 @@ export function createLedger(store: LedgerStore, { access, run, perSecond, deadl
       timer = setTimeout(fire, Math.max(0, startedAt + tick * periodMs - performance.now()));
     };
     const fire = () => {
-      if (notebook.isFull()) return;
+      if (attemptLog.isFull()) return;
       dispatchWrites();
       wait();
     };
@@ -50,12 +50,10 @@ export function createLedger(store: LedgerStore, { access, run, perSecond, deadl
     start() {
       if (timer === null) beginTicking();
     },
-    insist(member) {
-      writers.find((one) => one.member === member)?.insist();
-    },
-    attempts: () => notebook.attempts,
-    counts: notebook.counts,
-    onEnd: notebook.onEnd,
+    insist: (member) => writers.find((one) => one.member === member)?.insist(),
+    attempts: () => attemptLog.attempts,
+    counts: attemptLog.counts,
+    onEnd: attemptLog.onEnd,
     async stop() {
       halt();
       await Promise.all(writers.map((writer) => writer.stop()));

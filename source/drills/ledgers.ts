@@ -21,12 +21,10 @@ export async function openLedgerThroughProxy(
 ): Promise<Ledger | null> {
   const { engine } = options;
   const direct = reachableMembersOf(backendSystemOf(proxy), options.access);
-  const details = await engine.list();
+  const containers = await engine.list();
   const proxies = options.access.flatMap((access) => {
-    const proxyDetails = details.find(({ container }) => container.name === access.member.container);
-    return access.member.system !== proxy || proxyDetails === undefined
-      ? []
-      : [{ engine, access, details: proxyDetails }];
+    const details = containers.find(({ container }) => container.name === access.member.container);
+    return access.member.system !== proxy || details === undefined ? [] : [{ engine, access, details }];
   });
   const access = (await proxyWritesOf(proxy)?.ways(proxies, direct)) ?? [];
   if (access.length === 0) return null;
@@ -62,7 +60,7 @@ export const ledgerRunIdOf = (system: MeasuredSystem, run: string): string =>
 
 async function openStore(system: MeasuredSystem, run: string, access: readonly Access[]): Promise<LedgerStore> {
   // The run id may come from a file, and becomes part of keys and table names.
-  if (!/^[a-z0-9]{1,48}$/i.test(run)) throw new StackError('internal', `not a run's name: ${run}`);
+  if (!/^[a-z0-9]{1,48}$/i.test(run)) throw new StackError('internal', `invalid run id "${run}"`);
   return (await writesOf(system).ledger())(access, run);
 }
 

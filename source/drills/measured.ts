@@ -18,7 +18,7 @@ export function proxyWritesOf(system: MeasuredSystem): ProxyWrites | null {
 /** Returns the write configuration of the system, or of its backend if it is a proxy. */
 export function writesOf(system: MeasuredSystem): DirectWrites {
   const writes = systemByName(backendSystemOf(system))?.writes;
-  if (writes === undefined || writes.through !== undefined) throw new Error(`${system} takes no writes`);
+  if (writes === undefined || writes.through !== undefined) throw new Error(`${system} does not accept writes`);
   return writes;
 }
 
@@ -27,7 +27,7 @@ export const writeTargetTitleOf = (system: MeasuredSystem): string => {
   const title = systemTitle(system);
   return proxyWritesOf(system) === null
     ? (writesOf(system).taker ?? title)
-    : `${title}, before ${systemTitle(backendSystemOf(system))}`;
+    : `${title}, in front of ${systemTitle(backendSystemOf(system))}`;
 };
 
 /**

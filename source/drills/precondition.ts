@@ -1,11 +1,20 @@
 import { list, plural } from '../base/format.ts';
 import { ambiguousClusterMessage } from '../stack/clusters.ts';
-import type { Reason } from '../stack/report.ts';
 import { makesUnavailable } from '../systems/kit/drills/fault-kinds.ts';
-import type { Drill, DrillFacts, DrillPlan, StackState } from '../systems/kit/drills/types.ts';
+import type {
+  Drill,
+  DrillFacts,
+  DrillPlan,
+  DrillReason,
+  DrillTarget,
+  Fault,
+  StackState,
+  TargetSelector,
+} from '../systems/kit/drills/types.ts';
 import { systemByName, systems, systemTitle } from '../systems/systems.ts';
 import { drillSupportBySystem } from './breakables.ts';
 import { isCrossHostMemberPartition } from './host-partition.ts';
+import { reasonIf } from './judge.ts';
 import { membersOf, systemReportOf, systemsNeededForFailover } from './measured.ts';
 import { findRequestFault } from './requests.ts';
 import { roleOf, systemOf } from './targets.ts';
@@ -13,138 +22,116 @@ import { roleOf, systemOf } from './targets.ts';
 /** The number of verdict reasons quoted per system. The rest are shown in the TUI anyway. */
 const maxReasons = 2;
 
-/** Returns a message, with a remedy, for each unmet precondition. Empty if the drill can run. */
+/** Returns a reason, with a fix, for each unmet precondition. Empty if the drill can run. */
 export function findUnmetPreconditions(
   drill: Drill,
   breaks: DrillPlan['breaks'],
   state: StackState,
   facts: DrillFacts,
-): readonly string[] {
-  const concerned = systemsOf(drill, breaks, state);
+): readonly DrillReason[] {
+  const involved = systemsOf(drill, breaks, state);
+  const ambiguity = ambiguousClusterMessage(state.report, involved);
+  const obstacles = involved.flatMap((system) => drillSupportBySystem.get(system)?.obstacles?.(state) ?? []);
   const blockers = [
-    ...engineBlockers(state),
-    ...[ambiguousClusterMessage(state.report, concerned)].filter((why) => why !== null),
+    ...reasonIf(state.snapshot.engine.state !== 'connected', 'no-engine', noEngineText),
+    ...reasonIf(ambiguity !== null, 'precondition.ambiguous-cluster', ambiguity ?? ''),
     ...concurrentRunBlockers(facts),
     ...journalBlockers(facts),
-    ...concerned.flatMap((system) => verdictBlockers(system, state)),
-    ...concerned.flatMap((system) => drillSupportBySystem.get(system)?.obstacles?.(state) ?? []),
+    ...involved.flatMap((system) => verdictBlockers(system, state)),
+    ...obstacles.map((text) => ({ code: 'precondition.failover-blocked', text })),
     ...candidateBlockers(drill, state),
-    ...breaks.flatMap(({ targets }, index) => (targets.length > 0 ? [] : noTargetBlockers(drill, index))),
-    ...breaks.flatMap(({ fault, targets }) =>
-      targets.flatMap((target) => containerBlockers(target, fault.kind, state)),
+    ...drill.breaks.flatMap(({ target }, index) =>
+      breaks[index]?.targets.length === 0 ? noTargetBlocker(target) : [],
     ),
+    ...breaks.flatMap(({ fault, targets }) => targets.flatMap((target) => containerBlockers(target, fault, state))),
     ...toleranceBlockers(drill, breaks, state),
     ...netemBlockers(drill, facts),
-    ...(isCrossHostMemberPartition(drill, state)
-      ? ['on several hosts a partition takes a whole host: use host-cut:HOST']
-      : []),
+    ...reasonIf(isCrossHostMemberPartition(drill, state), 'precondition.multi-host-partition', multiHostText),
   ];
-  return [...new Set(blockers)];
+  return [...new Map(blockers.map((blocker) => [blocker.text, blocker])).values()];
 }
+const noEngineText = 'the container engine did not answer; wait until it is reconnected';
+const multiHostText = 'cannot partition a single member of a multi-host stack; use host-cut:HOST to partition its host';
 
 /** Returns the systems involved: those that get a fault, are measured, or are needed for their failover. */
 function systemsOf(drill: Drill, breaks: DrillPlan['breaks'], { snapshot }: StackState): readonly string[] {
-  const direct = [
-    ...breaks.flatMap(({ targets }) => targets.map((target) => target.system)),
-    ...Object.keys(drill.expects),
-  ];
-  const all = new Set(direct.flatMap(systemsNeededForFailover));
+  const targeted = breaks.flatMap(({ targets }) => targets.map((target) => target.system));
+  const all = new Set([...targeted, ...Object.keys(drill.expects)].flatMap(systemsNeededForFailover));
   return Object.keys(systems).filter((system) => all.has(system) && membersOf(snapshot, system).length > 0);
 }
 
-function engineBlockers({ snapshot }: StackState): readonly string[] {
-  if (snapshot.engine.state === 'connected') return [];
-  return ['the container engine does not answer: wait until it is connected again'];
-}
-
-function concurrentRunBlockers({ running: other }: DrillFacts): readonly string[] {
+function concurrentRunBlockers({ running: other }: DrillFacts): readonly DrillReason[] {
   if (other == null) return [];
-  const doing = other.drill === 'action' ? 'changing the stack' : `running the drill ${other.drill}`;
-  return [`process ${other.pid} is ${doing}: wait until it is done`];
+  const activity = other.drill === 'action' ? 'changing the stack' : `running the drill ${other.drill}`;
+  return [{ code: 'precondition.busy', text: `process ${other.pid} is ${activity}; wait for it to finish` }];
 }
 
-function journalBlockers({ journal: entries }: DrillFacts): readonly string[] {
-  if (entries.length === 0) return [];
-  const what = list(entries.map((entry) => entry.what));
-  return [
-    entries.length === 1
-      ? `a fault is still in the journal (${what}): run paws-top heal`
-      : `${entries.length} faults are still in the journal (${what}): run paws-top heal`,
-  ];
+function journalBlockers({ journal: entries }: DrillFacts): readonly DrillReason[] {
+  const subject = entries.length === 1 ? 'an earlier fault has' : `${entries.length} earlier faults have`;
+  const text = `${subject} not been undone (${list(entries.map(({ what }) => what))}); run paws-top heal`;
+  return reasonIf(entries.length > 0, 'precondition.unhealed-fault', text);
 }
 
 /** Blocks the drill if a system's verdict is not ok. One member missing the latest poll is enough for that. */
-function verdictBlockers(system: string, { report }: StackState): readonly string[] {
+function verdictBlockers(system: string, { report }: StackState): readonly DrillReason[] {
   const level = systemReportOf(report, system)?.verdict ?? 'ok';
-  if (level === 'ok') return [];
-  const reasons = report.verdict.reasons.filter((reason) => concerns(reason, system)).slice(0, maxReasons);
-  const why = reasons.length === 0 ? '' : ` (${reasons.map((reason) => reason.text).join('; ')})`;
-  return [`${systemTitle(system)} is ${level === 'unknown' ? 'not known to be ok' : level}${why}: wait until it is ok`];
+  const reasons = report.verdict.reasons.filter((one) => [system, 'engine'].includes(one.system)).slice(0, maxReasons);
+  const detail = reasons.length === 0 ? '' : ` (${reasons.map(({ text }) => text).join('; ')})`;
+  const text = `${systemTitle(system)} is ${level === 'unknown' ? 'in an unknown state' : level}${detail}`;
+  return reasonIf(level !== 'ok', 'precondition.unhealthy', `${text}; wait until it is healthy`);
 }
-
-const concerns = (reason: Reason, system: string): boolean => reason.system === system || reason.system === 'engine';
 
 /** A switchover needs a failover candidate. */
-function candidateBlockers(drill: Drill, state: StackState): readonly string[] {
+function candidateBlockers(drill: Drill, state: StackState): readonly DrillReason[] {
   return drill.breaks.flatMap(({ fault, target }) => {
     const system = typeof target === 'string' ? roleOf(target).system : systemOf(target.member, state);
-    if (
-      system === null ||
-      findRequestFault(fault.kind)?.request.handsOver !== true ||
-      faultToleranceOf(system, state.report) !== 0
-    )
-      return [];
-    return [`no ${systemTitle(system)} member is there to take over: start another one`];
+    if (system === null || findRequestFault(fault.kind)?.request.handsOver !== true) return [];
+    const text = `${systemTitle(system)} has no failover candidate; start another member`;
+    return reasonIf(faultToleranceOf(system, state.report) === 0, 'precondition.no-candidate', text);
   });
 }
 
-/** Returns the message for a selector that matches no member. */
-function noTargetBlockers(drill: Drill, index: number): readonly string[] {
-  const target = drill.breaks[index]?.target;
-  if (target === undefined) return [];
-  if (typeof target !== 'string') return [`no member is called ${target.member}`];
-  return [roleOf(target).role?.missing ?? `nobody is called ${target}`];
+function noTargetBlocker(target: TargetSelector): DrillReason {
+  if (typeof target !== 'string') return { code: 'precondition.no-target', text: `unknown member "${target.member}"` };
+  return { code: 'precondition.no-target', text: roleOf(target).role?.missing ?? `unknown role "${target}"` };
 }
 
-function containerBlockers(
-  target: DrillPlan['breaks'][number]['targets'][number],
-  fault: DrillPlan['breaks'][number]['fault']['kind'],
-  { snapshot }: StackState,
-): readonly string[] {
+function containerBlockers(target: DrillTarget, { kind }: Fault, { snapshot }: StackState): readonly DrillReason[] {
   if (target.container === '') {
-    const request = findRequestFault(fault)?.request;
-    return request !== undefined && request.dated !== 'engine'
-      ? []
-      : [`${target.name} is known by its address alone: this needs the engine that its container runs on`];
+    const request = findRequestFault(kind)?.request;
+    const text = `${target.name} is known only by its address; this fault requires access to its container engine`;
+    return reasonIf(request === undefined || request.dated === 'engine', 'precondition.engine-required', text);
   }
   const container = snapshot.containers.find((one) => one.name === target.container);
-  if (container === undefined || container.id === '') return [`the container of ${target.name} is not there: start it`];
-  if (container.state !== 'running') return [`the container of ${target.name} is ${container.state}: start it`];
-  return [];
+  const state = container === undefined || container.id === '' ? 'missing' : container.state;
+  const text = `the container of ${target.name} is not running (${state}); start it`;
+  return reasonIf(state !== 'running', 'precondition.container-not-running', text);
 }
 
-function toleranceBlockers(drill: Drill, breaks: DrillPlan['breaks'], { report }: StackState): readonly string[] {
+function toleranceBlockers(drill: Drill, breaks: DrillPlan['breaks'], { report }: StackState): readonly DrillReason[] {
   if (drill.beyondTolerance) return [];
+  const removed = breaks.flatMap(({ fault, targets }) => (makesUnavailable(fault) ? targets : []));
   return Object.keys(systems).flatMap((system) => {
-    const names = breaks
-      .filter(({ fault }) => makesUnavailable(fault))
-      .flatMap(({ targets }) => targets.filter((target) => target.system === system).map((target) => target.name));
-    const removedCount = new Set(names).size;
+    const { size } = new Set(removed.filter((target) => target.system === system).map(({ name }) => name));
     const canLose = faultToleranceOf(system, report);
-    if (canLose === null || removedCount <= canLose) return [];
-    return [
+    if (canLose === null || size <= canLose) return [];
+    const text =
       canLose === 0
-        ? `${systemTitle(system)} cannot lose a member now: it needs more of them, or all of them back`
-        : `${systemTitle(system)} can lose ${plural(canLose, 'member')} at once, and this takes ${removedCount}`,
-    ];
+        ? 'cannot lose a member now; add members, or bring back those that are down'
+        : `can lose ${plural(canLose, 'member')} at once, but this drill takes down ${size}`;
+    return [{ code: 'precondition.beyond-tolerance', text: `${systemTitle(system)} ${text}` }];
   });
 }
 
-function netemBlockers(drill: Drill, { netem: has }: DrillFacts): readonly string[] {
-  if (has === true || !drill.breaks.some(({ fault }) => fault.kind === 'delay')) return [];
-  return has === null
-    ? ['whether this kernel can delay packets has not been found out yet: try again in a moment']
-    : ['this kernel cannot delay packets: load its module sch_netem, or use network-loss or network-rate'];
+function netemBlockers(drill: Drill, { netem }: DrillFacts): readonly DrillReason[] {
+  if (netem === true || !drill.breaks.some(({ fault }) => fault.kind === 'delay')) return [];
+  const unchecked = 'still checking whether the kernel can delay packets; try again in a moment';
+  const absent = 'the kernel cannot delay packets; load the sch_netem module, or use network-loss or network-rate';
+  return [
+    netem === null
+      ? { code: 'precondition.not-ready', text: unchecked }
+      : { code: 'precondition.no-netem', text: absent },
+  ];
 }
 
 /** Returns how many members a system can lose at once, or null if the system defines no tolerance. */

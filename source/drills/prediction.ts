@@ -1,31 +1,16 @@
-import type {
-  Drill,
-  DrillFacts,
-  DrillPlan,
-  MeasuredSystem,
-  Prediction,
-  StackState,
-} from '../systems/kit/drills/types.ts';
+import type { Drill, DrillFacts, DrillPlan, Prediction, StackState } from '../systems/kit/drills/types.ts';
 import { drillSupportBySystem } from './breakables.ts';
 import { backendSystemOf, measuredSystems, proxyWritesOf } from './measured.ts';
 
 /** Shifts a prediction for staggered faults: the last fault determines recovery, but times count from the first. */
 function shiftPrediction(prediction: Prediction, lastMs: number): Prediction {
   if (lastMs === 0 || prediction.maxMs === 0) return prediction;
-  const { minMs, maxMs, boundMs, why } = prediction;
-  return {
-    ...prediction,
-    minMs: minMs + lastMs,
-    maxMs: maxMs + lastMs,
-    boundMs: boundMs + lastMs,
-    why: `the last fault comes ${lastMs / 1000} s after the first; ${why}`,
-  };
+  const { minMs, maxMs, boundMs } = prediction;
+  const why = `the last fault is injected ${lastMs / 1000} s after the first; ${prediction.why}`;
+  return { ...prediction, minMs: minMs + lastMs, maxMs: maxMs + lastMs, boundMs: boundMs + lastMs, why };
 }
 
-/**
- * Predicts the write downtime of each measured system: from the injection to the first write that survives, or, if
- * writes stay down until the fault is undone, to the first write after the undo.
- */
+/** Predicts each measured system's downtime, from the injection to the first write that survives. */
 export function predictDowntime(
   drill: Drill,
   breaks: DrillPlan['breaks'],
@@ -49,5 +34,5 @@ export function predictDowntime(
 /** The default time for in-flight writes to finish after the injection, in ms. */
 const defaultStopMs = 1000;
 /** For a drill that blocks all writes until healed: the time by which they must stop, in ms since the injection. */
-export const writesStopByMs = (system: MeasuredSystem, seen: StackState): number =>
-  drillSupportBySystem.get(backendSystemOf(system))?.stopsByMs?.(seen) ?? defaultStopMs;
+export const writesStopByMs = (system: string, state: StackState): number =>
+  drillSupportBySystem.get(backendSystemOf(system))?.stopsByMs?.(state) ?? defaultStopMs;

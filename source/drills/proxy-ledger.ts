@@ -8,9 +8,7 @@ export async function openProxyLedger(
   ...[system, options]: Parameters<typeof openLedgerThroughProxy>
 ): Promise<Ledger | string> {
   try {
-    return (
-      (await openLedgerThroughProxy(system, options)) ?? `no way through it to ${backendSystemOf(system)} is known`
-    );
+    return (await openLedgerThroughProxy(system, options)) ?? `no route to ${backendSystemOf(system)} was found`;
   } catch (error) {
     if (error instanceof StackError) return error.message;
     throw error;

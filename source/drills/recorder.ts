@@ -74,6 +74,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
 
   function progress(): DrillProgress {
     const now = performance.now();
+    const liveWindow = { from: Math.max(begunAt, now - liveLaneMs), to: now, sliceMs: liveSliceMs };
     const bySystem = <T>(of: (ledger: Ledger) => T) =>
       Object.fromEntries(ledgers.map((ledger) => [ledger.system, of(ledger)])) as Record<MeasuredSystem, T>;
     return {
@@ -84,14 +85,7 @@ export function createDrillRecorder(plan: DrillPlan, onProgress: (progress: Dril
       injectedAt: injectedAt === null ? null : toEpochMs(injectedAt),
       phases: bySystem(livePhases),
       counts: bySystem((ledger) => ledger.counts()),
-      lanes: bySystem((ledger) =>
-        laneOf(ledger.attempts(), {
-          from: Math.max(begunAt, now - liveLaneMs),
-          to: now,
-          sliceMs: liveSliceMs,
-          injectedAt: injectedAt ?? now,
-        }),
-      ),
+      lanes: bySystem((ledger) => laneOf(ledger.attempts(), { ...liveWindow, injectedAt: injectedAt ?? now })),
       timeline: timeline(),
       report,
     };

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { StackError, toProblem } from '../base/errors.ts';
+import { plural } from '../base/format.ts';
 import type { Report } from '../stack/report.ts';
 import { recoveryWaitMs } from '../systems/kit/drills/durations.ts';
 import type {
@@ -33,14 +34,11 @@ export function leaderOf(report: Report, system: MeasuredSystem): string | null 
 /** Whether the verdict is ok for the system, its backend, and the systems that monitor it: all members are back and agree. */
 const isRedundant = ({ report }: StackState, system: MeasuredSystem): boolean =>
   systemReportOf(report, system) !== null &&
-  Object.keys(systems)
-    .filter(
-      (one) =>
-        one === system ||
-        one === backendSystemOf(system) ||
-        (measuredSystemOf(one) === system && proxyWritesOf(one) === null),
-    )
-    .every((one) => (systemReportOf(report, one)?.verdict ?? 'ok') === 'ok');
+  Object.keys(systems).every((one) => {
+    const isMonitor = measuredSystemOf(one) === system && proxyWritesOf(one) === null;
+    const isInvolved = one === system || one === backendSystemOf(system) || isMonitor;
+    return !isInvolved || (systemReportOf(report, one)?.verdict ?? 'ok') === 'ok';
+  });
 
 /** Whether the system accepts writes, even if it is degraded. */
 export function isWritable({ report }: StackState, system: MeasuredSystem): boolean {
@@ -70,17 +68,14 @@ const recoveryTimeoutMs = 120_000;
 
 /** Resolves once every ledger's writes are steadily acknowledged. @throws StackError on timeout */
 export async function waitForSteadyWrites(ledgers: readonly Ledger[], signal: AbortSignal): Promise<void> {
-  const isFlowing = (ledger: Ledger): boolean => {
-    const acks = ledger.attempts().filter(({ outcome }) => outcome === 'acked');
-    return spanOf(acks) >= leadInMs;
-  };
+  const isFlowing = (ledger: Ledger): boolean => spanOf(acksOf(ledger)) >= leadInMs;
   if (await pollUntil(() => ledgers.every(isFlowing), leadInTimeoutMs, signal)) return;
   const silent = ledgers.filter((ledger) => !isFlowing(ledger));
   const why = silent.map((ledger) => {
     const last = ledger.attempts().findLast((attempt) => attempt.why !== null)?.why;
-    return `${ledger.system} does not acknowledge writes${last == null ? '' : `: ${last}`}`;
+    return `${ledger.system} does not acknowledge test writes${last == null ? '' : `: ${last}`}`;
   });
-  throw new StackError('precondition', why.join('; '));
+  throw new StackError('precondition.not-writable', why.join('; '));
 }
 
 /** Leaves the fault in place for a fixed time, or until every system accepts writes again or has missed its target. */
@@ -127,16 +122,10 @@ export function followRedundancy(watch: DrillMonitor, systems: readonly Measured
 }
 
 /** Waits until every system is redundant again, and records when. Returns false after two minutes or if the drill is stopped. */
-export async function waitForRedundancy({
-  plan,
-  watch,
-  ledgers,
-  recorder,
-  signal,
-  injectedAt,
-  before,
-  redundancy,
-}: RecoveryContext & { readonly redundancy: ReturnType<typeof followRedundancy> }): Promise<boolean> {
+export async function waitForRedundancy(
+  { plan, watch, ledgers, recorder, signal, injectedAt, before }: RecoveryContext,
+  redundancy: ReturnType<typeof followRedundancy>,
+): Promise<boolean> {
   await watch.refresh();
   const healedAt = watch.latest()?.snapshot.at ?? 0;
   const deadline = performance.now() + recoveryTimeoutMs;
@@ -144,11 +133,11 @@ export async function waitForRedundancy({
     const systems = await Promise.all(
       ledgers.map(async ({ system }) => {
         const isMet = (state: StackState) => state.snapshot.at >= healedAt && isRedundant(state, system);
-        const seen = await watch.until(isMet, recoveryTimeoutMs, signal);
+        const recovered = await watch.until(isMet, recoveryTimeoutMs, signal);
         const since = redundancy.since(system) ?? 0;
         // A system may recover before the others are healed. One that never lost redundancy counts from the healing.
-        if (seen !== null) recorder.redundant(system, since > injectedAt ? since : performance.now());
-        return seen !== null;
+        if (recovered !== null) recorder.redundant(system, since > injectedAt ? since : performance.now());
+        return recovered !== null;
       }),
     );
     const names = new Set(plan.breaks.flatMap(({ targets }) => targets.flatMap(({ container }) => container || [])));
@@ -174,15 +163,15 @@ export async function readBackWrites(
   const { system } = ledger;
   const primary = state === null || !isWritable(state, system) ? null : leaderOf(state.report, system);
   if (primary === null) {
-    recorder.note('paws-top', `${system}: nobody to read the writes back from`);
+    recorder.note('paws-top', `${system}: cannot read the test writes back: no writable leader`);
     return null;
   }
   try {
     const read = await ledger.read(primary);
-    recorder.note('paws-top', `${system}: ${read.size} writes read back from ${primary}`);
+    recorder.note('paws-top', `${system}: ${plural(read.size, 'test write')} read back from ${primary}`);
     return read;
   } catch (error) {
-    recorder.note('paws-top', `${system}: the writes could not be read back: ${toProblem(error).message}`);
+    recorder.note('paws-top', `${system}: cannot read the test writes back: ${toProblem(error).message}`);
     return null;
   }
 }
@@ -192,14 +181,11 @@ function hasResumedWrites(ledger: Ledger, { injectedAt, before, plan }: Recovery
   const lastAt = injectedAt + Math.max(0, ...plan.drill.breaks.map(({ afterMs = 0 }) => afterMs));
   const moved = plan.drill.expects[ledger.system]?.change === 'new-leader' && !ledger.spread;
   const old = moved ? leaderOf(before.report, ledger.system) : null;
-  return (
-    spanOf(
-      ledger
-        .attempts()
-        .filter(({ outcome, sentAt, member }) => outcome === 'acked' && sentAt >= lastAt && member !== old),
-    ) >= steadyMs
-  );
+  const acks = acksOf(ledger).filter(({ sentAt, member }) => sentAt >= lastAt && member !== old);
+  return spanOf(acks) >= steadyMs;
 }
+
+const acksOf = (ledger: Ledger) => ledger.attempts().filter(({ outcome }) => outcome === 'acked');
 
 /** Returns the time from the first acknowledgement to the last, or -1 if there is none. */
 function spanOf(acks: readonly WriteAttempt[]): number {

@@ -14,15 +14,14 @@ export const drillMetrics = {
 } as const satisfies Record<string, (result: SystemResult) => number | null>;
 export type DrillMetric = keyof typeof drillMetrics;
 
-/** Each metric's label in tables. */
 export const drillMetricLabels: readonly (readonly [DrillMetric, string])[] = [
   ['detectedMs', 'detected'],
   ['electedMs', 'elected'],
   ['writableMs', 'writable'],
   ['redundantMs', 'redundant'],
-  ['outageMs', 'outage'],
-  ['twoPrimariesMs', 'two primaries'],
-  ['lost', 'lost writes'],
+  ['outageMs', 'downtime (RTO)'],
+  ['twoPrimariesMs', 'split brain'],
+  ['lost', 'data loss (RPO)'],
 ];
 
 /** `of` is the number of runs in which the metric was measured. */
@@ -50,7 +49,6 @@ export type RepeatedDrillResult = {
 /** A problem between drills: an `until` that timed out, or Ctrl+C before the last step. It counts like a run's verdict. */
 export type StepProblem = Pick<DrillReport, 'verdict' | 'why'>;
 
-/** Combines several runs of one drill into a single result. */
 export const combineRuns = (
   drill: string,
   runs: readonly DrillReport[],

@@ -25,11 +25,10 @@ export const bindRequestFaults = (context: SystemRequestContext): FaultContext['
       const request = findRequestFault(name)?.request;
       if (request === undefined) return [];
       const { run, undo } = request;
-      return [
-        [
-          name,
-          { run: (target) => run(target, context), undo: async (target) => (await undo?.(target, context)) ?? [] },
-        ],
-      ];
+      const bound: FaultContext['requests'][string] = {
+        run: (target) => run(target, context),
+        undo: async (target) => (await undo?.(target, context)) ?? [],
+      };
+      return [[name, bound]];
     }),
   );

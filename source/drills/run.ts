@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import type { App } from '../base/app.ts';
-import { toProblem } from '../base/errors.ts';
+import { errorCodeOf, toProblem } from '../base/errors.ts';
 import { latencyMultiplier } from '../base/timeout-multiplier.ts';
 import { stackDir, withStateDir } from '../engine/state-dir.ts';
 import type { Engine } from '../engine/types.ts';
@@ -10,6 +10,7 @@ import type {
   DrillFacts,
   DrillPlan,
   DrillProgress,
+  DrillReason,
   DrillReport,
   Ledger,
   LedgerOptions,
@@ -25,6 +26,7 @@ import type { Journal } from './journal/journal.ts';
 import { cleanLedgers, journalLedgerCleanup } from './journal/ledger-cleanup.ts';
 import { tryLock } from './journal/lock.ts';
 import { type DrillSafetyNet, startSafetyNet } from './journal/safety.ts';
+import { joinSentences, reasonIf, stoppedReason } from './judge.ts';
 import { openLedger } from './ledgers.ts';
 import { backendSystemOf, measuredSystems } from './measured.ts';
 import { describePlanChanges } from './plan.ts';
@@ -41,7 +43,7 @@ import {
 } from './recovery.ts';
 import { withLimits } from './report/expectations.ts';
 import { measureHostLoad } from './report/host-load.ts';
-import { buildAbortedReport, buildDrillReport, buildNotRunReport, type SystemObservations } from './report/results.ts';
+import { buildAbortedReport, buildDrillReport, buildNotRunReport } from './report/results.ts';
 import { openWatches } from './watches.ts';
 
 export type DrillRunOptions = {
@@ -49,7 +51,7 @@ export type DrillRunOptions = {
   /** Rechecks for faults left by other processes; concurrent drills are detected by the lock instead. Never rejects. */
   readonly lookAgain: () => Promise<void>;
   /** Plans the same drill against the current state, so that roles are up to date before any fault is injected. */
-  readonly replan: (seen: StackState, last: Partial<DrillFacts>) => DrillPlan;
+  readonly replan: (state: StackState, last: Partial<DrillFacts>) => DrillPlan;
   readonly ground: DrillContext;
   readonly journal: Journal;
   /** The command line that starts this program as the watchdog. */
@@ -68,7 +70,7 @@ export type DrillRunOptions = {
 const attemptTimeoutMs = 1_000;
 const maxAttempts = 200_000;
 /** How long to wait for a slow response before concluding that a member is unhealthy. */
-const hiccupMs = 2_000;
+const slowResponseMs = 2_000;
 
 /**
  * Runs one drill: starts writes, injects the faults, measures, heals and reads the writes back. Faults are always
@@ -77,16 +79,12 @@ const hiccupMs = 2_000;
  */
 export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
   const recorder = createDrillRecorder(options.plan, options.onProgress);
-  recorder.enter('preparing', 'everything to be looked at once more');
+  recorder.enter('preparing', 'the preconditions to be checked');
   const opened: OpenResources = { ledgers: [], unmeasured: [], close: [] };
-  let report: DrillReport;
-  try {
-    report = await drill(options, recorder, opened);
-  } catch (error) {
-    report = buildNotRunReport(options.plan, options.ground.project, recorder, [
-      describeEndReason(error, options.signal),
-    ]);
-  }
+  const identity = { plan: options.plan, stack: options.ground.project, recorder };
+  const report = await performDrill(options, recorder, opened).catch((error: unknown) =>
+    buildNotRunReport(identity, [abortReasonOf(error, options.signal)]),
+  );
   const hostLoad = opened.load?.stop();
   for (const close of opened.close.reverse()) {
     try {
@@ -96,19 +94,23 @@ export async function runDrill(options: DrillRunOptions): Promise<DrillReport> {
     }
   }
   // All outputs, live and stored, get this same report; nothing may change the verdict after this point.
-  const final: DrillReport = {
-    ...withLimits({ ...report, why: [report.why, ...opened.unmeasured].join(' ') }, options.plan.drill.limits),
-    ...(hostLoad === undefined ? {} : { hostLoad }),
-    timeline: recorder.timeline(),
-  };
+  const judged = withLimits(
+    { ...report, why: [report.why, ...opened.unmeasured].join(' ') },
+    options.plan.drill.limits,
+  );
+  const final = { ...judged, ...(hostLoad === undefined ? {} : { hostLoad }), timeline: recorder.timeline() };
   recorder.end(final);
   return final;
 }
 
-function describeEndReason(error: unknown, signal: AbortSignal): string {
-  const { message, cause } = toProblem(error);
-  if (signal.aborted) return 'it was stopped';
-  return cause === null || message.includes(cause) ? message : `${message} (${cause})`;
+function abortReasonOf(error: unknown, signal: AbortSignal): DrillReason {
+  if (signal.aborted) return stoppedReason;
+  const problem = toProblem(error);
+  const { message, cause } = problem;
+  return {
+    code: errorCodeOf(problem),
+    text: cause === null || message.includes(cause) ? message : `${message} (${cause})`,
+  };
 }
 
 type OpenResources = {
@@ -119,31 +121,28 @@ type OpenResources = {
   readonly close: (() => unknown)[];
 };
 
-async function drill(options: DrillRunOptions, recorder: DrillRecorder, opened: OpenResources): Promise<DrillReport> {
+async function performDrill(options: DrillRunOptions, recorder: DrillRecorder, opened: OpenResources) {
   const { plan, replan, ground, perSecond, signal } = options;
+  const identity = { plan, stack: ground.project, recorder };
+  const notRun = (code: string, text: string) => buildNotRunReport(identity, [{ code, text }]);
   await options.lookAgain();
   const folder = join(stackDir(ground.env, ground.project), 'drilling');
   const lock = await withStateDir(folder, () => tryLock(folder));
   if (!('release' in lock)) {
-    return buildNotRunReport(plan, ground.project, recorder, [
-      `process ${lock.heldBy.pid} is running a drill, or changing the stack: wait until it is done`,
-    ]);
+    const text = `process ${lock.heldBy.pid} is running a drill or changing the stack; wait for it to finish`;
+    return notRun('precondition.busy', text);
   }
   opened.close.push(lock.release);
-  if (plan.breaks.some(({ fault }) => changesNetwork(fault))) {
-    await options.ensureNettools((step) => recorder.enter('preparing', step));
-  }
-  recorder.enter('preparing', 'the ledgers, and those who watch');
+  if (plan.breaks.some(({ fault }) => changesNetwork(fault)))
+    await options.ensureNettools((step) => recorder.enter('preparing', `the helper image (${step})`));
+  recorder.enter('preparing', 'connections to the members');
   const run = `${plan.drill.id.replaceAll(/[^a-z0-9]/gi, '')}${recorder.startedAt.toString(36)}`.slice(-40);
   const access = await ground.survey();
   const ledgers = await openLedgers(plan, { access, run, perSecond, engine: ground.engine }, recorder, opened);
   const watch = await ground.openWatch();
   opened.close.push(() => watch.stop());
-  const watches = await openWatches({
-    access,
-    systems: ledgers.map(({ system }) => system),
-    onSignal: recorder.signal,
-  });
+  const systems = ledgers.map(({ system }) => system);
+  const watches = await openWatches({ access, systems, onSignal: recorder.signal });
   opened.close.push(() => watches.close());
   const safety = await startSafetyNet({ ...options, run, recorder });
   const cleaning = await journalLedgerCleanup(ledgers, run, safety, watchdogDelayMs(plan));
@@ -155,103 +154,80 @@ async function drill(options: DrillRunOptions, recorder: DrillRecorder, opened: 
     const startedProbes = (await options.apps()).map((app) => probeApp(app));
     opened.close.push(() => startedProbes.map((probe) => probe.stop()));
     opened.load = measureHostLoad();
-    recorder.enter('writing', 'writes to flow for 2 s');
+    recorder.enter('writing', '2 s of successful test writes');
     await waitForSteadyWrites(ledgers, signal);
     const probes = startedProbes.filter((probe) => !probe.isFound || probe.trouble() === null);
-    const unhealthy = probes.flatMap((probe) => {
-      const why = probe.trouble();
-      return why === null ? [] : [`${probe.name} is not well before anything is broken: ${why}`];
-    });
-    if (unhealthy.length > 0) return buildNotRunReport(plan, ground.project, recorder, unhealthy);
+    const unhealthy = probes.flatMap(({ name, trouble }) =>
+      reasonIf(trouble() !== null, 'precondition.app-unhealthy', `${name} is unhealthy before the fault: ${trouble()}`),
+    );
+    if (unhealthy.length > 0) return buildNotRunReport(identity, unhealthy);
 
     await watch.refresh();
     // One late response can look like a state change, so wait briefly for the state to match the plan.
-    const matchesPlan = (seen: StackState) => describePlanChanges(plan, replan(seen, {})).length === 0;
-    const before = (await watch.until(matchesPlan, hiccupMs, signal)) ?? watch.latest();
-    if (before === null) return buildNotRunReport(plan, ground.project, recorder, ['nothing is seen of the stack']);
-    const again = replan(before, await readPreInjectionFacts(plan, access));
-    const moved = describePlanChanges(plan, again);
-    if (moved.length > 0) return buildNotRunReport(plan, ground.project, recorder, moved);
-
-    const redundancy = followRedundancy(
-      watch,
-      ledgers.map(({ system }) => system),
-    );
+    const matchesPlan = (state: StackState) => describePlanChanges(plan, replan(state, {})).length === 0;
+    const before = (await watch.until(matchesPlan, slowResponseMs, signal)) ?? watch.latest();
+    if (before === null) return notRun('precondition.not-polled', 'the stack has not been polled yet; try again');
+    const finalPlan = replan(before, await readPreInjectionFacts(plan, access));
+    const changes = describePlanChanges(plan, finalPlan);
+    if (changes.length > 0) return buildNotRunReport(identity, changes);
+    const redundancy = followRedundancy(watch, systems);
     opened.close.push(redundancy.stop);
 
     recorder.enter('breaking', 'the fault to take effect');
-    const broken = await injectFaults({ ...options, plan: again, access, ledgers, safety, recorder, seen: before });
-    recorder.enter('recovering', 'writes to go on');
-    const given = { ...options, plan: again, watch, ledgers, recorder, before, injectedAt: broken.injectedAt };
-    await holdFault(given);
+    const shared = { ...options, plan: finalPlan, ledgers, recorder };
+    const injection = await injectFaults({ ...shared, access, safety, seen: before });
+    recorder.enter('recovering', 'writes to resume');
+    const recovery = { ...shared, watch, before, injectedAt: injection.injectedAt };
+    await holdFault(recovery);
 
-    recorder.enter('healing', 'everything to be put back');
-    const healingAt = broken.mends ? performance.now() : null;
-    const first = await healed(safety, recorder);
-    const back = await waitForRedundancy({ ...given, redundancy });
+    recorder.enter('healing', 'the stack to be healthy again');
+    const healingAt = injection.mends ? performance.now() : null;
+    const first = await healFaults(safety, recorder);
+    const isRedundant = await waitForRedundancy(recovery, redundancy);
     // Retry a failed heal: the engine may be reachable again, or the watchdog may have undone the fault.
-    const undone = first === 'failed' && (await healed(safety, recorder)) !== 'failed' ? 'undone' : first;
+    const undone = first === 'failed' && (await healFaults(safety, recorder)) !== 'failed' ? 'undone' : first;
 
-    if (back) await waitForRecentWrites(ledgers, signal);
+    if (isRedundant) await waitForRecentWrites(ledgers, signal);
     if (probes.length > 0) {
-      recorder.enter('healing', 'the application to answer');
+      recorder.enter('healing', 'the application to recover');
       await waitForAppRecovery(probes, signal);
     }
-    recorder.enter('reading', 'what was written to be read back');
+    recorder.enter('reading', 'the test writes to be read back');
     const after = watch.latest();
     const writtenUntil = performance.now();
     await Promise.all(ledgers.map((ledger) => ledger.stop()));
     // Until all members have recovered, a demoted member may still act as primary, so the read would be unreliable.
-    const cutShort = signal.aborted && !back;
-    const reads = await Promise.all(
-      ledgers.map((ledger) => (cutShort ? null : readBackWrites(ledger, after, recorder))),
-    );
-    const found = ledgers.map((ledger, index): SystemObservations => {
-      return {
-        ledger,
-        read: reads[index] ?? null,
-        durability: durability[index] ?? '',
-        stopsByMs: writesStopByMs(ledger.system, before),
-        full: ledger.attempts().length >= maxAttempts,
-      };
-    });
-    const report = buildDrillReport({
-      plan: again,
-      stack: ground.project,
-      recorder,
-      found,
-      probes,
-      before,
-      after,
-      perSecond,
-      writtenUntil,
-      // If the user stopped the drill, do not require all members to have recovered.
-      healed: undone !== 'failed' && (back || signal.aborted),
-      healingAt,
-      stopped: signal.aborted,
-      meddled: undone === 'meddled',
-    });
-    return await withStrandedClients(report, after, { ...ground, ways: access, signal, note: recorder.note }).then(
-      withRemedies,
-    );
+    const skipRead = signal.aborted && !isRedundant;
+    const reads = await Promise.all(ledgers.map((one) => (skipRead ? null : readBackWrites(one, after, recorder))));
+    const found = ledgers.map((ledger, index) => ({
+      ledger,
+      read: reads[index] ?? null,
+      durability: durability[index] ?? '',
+      stopsByMs: writesStopByMs(ledger.system, before),
+      full: ledger.attempts().length >= maxAttempts,
+    }));
+    // If the user stopped the drill, do not require all members to have recovered.
+    const healed = undone !== 'failed' && (isRedundant || signal.aborted);
+    const ending = { healed, healingAt, stopped: signal.aborted, meddled: undone === 'already-undone' };
+    const measurements = { found, probes, before, after, perSecond, writtenUntil };
+    const report = buildDrillReport({ ...identity, plan: finalPlan, ...measurements, ...ending });
+    const clientContext = { ...ground, ways: access, signal, note: recorder.note };
+    return await withRemedies(await withStrandedClients(report, after, clientContext));
   } catch (error) {
     // Undo any remaining faults: a measurement error must not leave the stack broken.
-    const undone = await healed(safety, recorder);
-    return buildAbortedReport(plan, ground.project, recorder, {
-      why: describeEndReason(error, signal),
-      healed: undone !== 'failed',
-    });
+    const undone = await healFaults(safety, recorder);
+    return buildAbortedReport(identity, abortReasonOf(error, signal), undone !== 'failed');
   } finally {
     await cleanLedgers(ledgers, cleaning, safety, recorder);
   }
 }
 
 /** Undoes the faults. Those that cannot be undone stay in the journal for the watchdog and the next heal. */
-async function healed(safety: DrillSafetyNet, recorder: DrillRecorder): Promise<'undone' | 'meddled' | 'failed'> {
+async function healFaults(safety: DrillSafetyNet, recorder: DrillRecorder) {
   try {
     if (await safety.heal()) return 'undone';
-    recorder.note('paws-top', 'somebody else had undone it before');
-    return 'meddled';
+    recorder.note('paws-top', 'another process had already undone the fault');
+    return 'already-undone';
   } catch (error) {
     recorder.note('paws-top', toProblem(error).message);
     return 'failed';
@@ -260,19 +236,23 @@ async function healed(safety: DrillSafetyNet, recorder: DrillRecorder): Promise<
 
 async function openLedgers(
   plan: DrillPlan,
-  given: Pick<LedgerOptions, 'access' | 'run' | 'perSecond'> & { readonly engine: Engine },
+  ledgerOptions: Pick<LedgerOptions, 'access' | 'run' | 'perSecond'> & { readonly engine: Engine },
   { note }: DrillRecorder,
   opened: OpenResources,
 ): Promise<readonly Ledger[]> {
   const systems = measuredSystems().filter((system) => plan.drill.expects[system] !== undefined);
-  const options = { ...given, deadlineMs: Math.round(attemptTimeoutMs * latencyMultiplier()), most: maxAttempts };
+  const options = {
+    ...ledgerOptions,
+    deadlineMs: Math.round(attemptTimeoutMs * latencyMultiplier()),
+    most: maxAttempts,
+  };
   for (const system of systems) {
     const isProxy = backendSystemOf(system) !== system;
     const ledger = await (isProxy ? openProxyLedger(system, options) : openLedger(system, options));
     if (typeof ledger === 'string') {
       const text = `${system} is not measured: ${ledger}`;
       note('paws-top', text);
-      opened.unmeasured.push(text.replace(/\.?$/, '.'));
+      opened.unmeasured.push(joinSentences([text]));
       continue;
     }
     opened.ledgers = [...opened.ledgers, ledger];

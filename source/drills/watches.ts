@@ -22,8 +22,8 @@ export async function openWatches({ access, systems: watched, onSignal }: Watche
   const emit = ({ event: _, ...signal }: PushNotification) => {
     if (!closed) onSignal(signal);
   };
-  const clocks = watched.flatMap((system) => systemByName(system)?.clock ?? []);
-  const opened = await Promise.all(clocks.map((clock) => clock(access, emit)));
+  const openers = watched.flatMap((system) => systemByName(system)?.clock ?? []);
+  const opened = await Promise.all(openers.map((open) => open(access, emit)));
   return {
     close() {
       closed = true;

@@ -1,20 +1,21 @@
 import { formatPredictedRange } from '../../drills/format-durations.ts';
 import type { SystemResult } from '../../systems/kit/drills/types.ts';
-import { type Colour, paint, type TextOptions } from '../../text/plain-table.ts';
+import { paint, type TextOptions } from '../../text/plain-table.ts';
 
 const signs = { acked: '█', failed: '×', indeterminate: '?', mixed: '▓', nothing: ' ' } as const;
 type Sign = keyof typeof signs;
-const colours: Readonly<Record<Sign, Colour | undefined>> = {
-  ...{ acked: 'green', failed: 'red', indeterminate: 'yellow', mixed: 'yellow', nothing: undefined },
-};
+const colours = {
+  acked: 'green',
+  failed: 'red',
+  indeterminate: 'yellow',
+  mixed: 'yellow',
+  nothing: undefined,
+} as const;
 
 /** Legend for the symbols in the write timeline. */
-export const bandLegend = `${signs.acked} acknowledged  ${signs.failed} failed  ${signs.indeterminate} indeterminate  ${signs.mixed} some of each`;
+export const bandLegend = `${signs.acked} acknowledged  ${signs.failed} failed  ${signs.indeterminate} indeterminate  ${signs.mixed} mixed`;
 
-/**
- * Draws a system's writes as a one-line timeline (the "band"), one time slice per column. Phase markers go above it;
- * the predicted range and the time axis go below. Indented by two spaces.
- */
+/** Draws a system's writes as a one-line timeline, with phase markers above, and the prediction and time axis below. */
 export function bandLines({ lane, phases, predicted }: SystemResult, { color, width }: TextOptions): string[] {
   const columns = Math.min(width - 2, 100);
   const laneEnd = lane.fromMs + lane.sliceMs * lane.acked.length;

@@ -23,12 +23,8 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   if (flags.from !== undefined)
     return (await import('../recording/recording-results.ts')).printRecordedDrills(flags.from, options);
   if (flags.history) {
-    return printDrillHistory({
-      ...stdout,
-      env,
-      project: flags.project ?? env.PAWS_PROJECT ?? 'paws',
-      drill: words[0] ?? null,
-    });
+    const project = flags.project ?? env.PAWS_PROJECT ?? 'paws';
+    return printDrillHistory({ ...stdout, env, project, drill: words[0] ?? null });
   }
   const signal = interrupted();
   const { file: path } = flags;
@@ -55,18 +51,13 @@ export async function drillCommand(options: CommandDependencies): Promise<number
     const ownWatch = async () => ({ ...watch, stop: async () => {} });
     const { host = null, cluster = null } = flags;
     context = await openDrillContext({ host, env, project, cluster, seen: watch.latest, openWatch: ownWatch, program });
-    outcome = await runDrills({
-      flags,
-      words,
-      file,
-      projectApps: context.namedApps,
-      drilling: context.drilling,
-      watch,
+    const { namedApps: projectApps, drilling } = context;
+    const terminal = {
       stdout,
       stderr: process.stderr,
       confirm: createTerminalPrompt(process.stdin, process.stderr, signal),
-      signal,
-    });
+    };
+    outcome = await runDrills({ flags, words, file, projectApps, drilling, watch, signal, ...terminal });
   } catch (error) {
     if (signal.aborted) return 130; // no fault has been injected yet
     if (!(error instanceof StackError) || error.kind !== 'precondition') throw error;
@@ -88,8 +79,6 @@ const maxPrintMs = 5_000;
 /** After an interrupt, the maximum time to wait for faults to be undone before the watchdog takes over. */
 const maxHealMs = 15_000;
 function exitAndLeaveToWatchdog(): never {
-  process.stderr.write(
-    'not everything is undone yet; it goes on without this process: paws-top heal says how far it is\n',
-  );
+  process.stderr.write('healing is not finished; the watchdog continues in the background; check with paws-top heal\n');
   process.exit(130); // the shell's exit code for SIGINT
 }

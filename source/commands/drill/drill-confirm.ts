@@ -20,16 +20,12 @@ export async function confirmDrill(
     'name' in what ? [remote ?? what.name, what.name] : [what.confirm, `${what.drill.id}: ${what.drill.does}`];
   if (remote !== null ? flags.yesRemote : flags.yes || flags.yesRemote) return;
   if (confirm === null) {
-    throw new StackError(
-      'usage',
-      remote === null
-        ? 'without a terminal to ask, a drill needs --yes'
-        : `the engine is on ${remote}: without a terminal to ask, a drill needs --yes-remote`,
-    );
+    const [subject, flag] = remote === null ? ['the drill', '--yes'] : [`a drill on ${remote}`, '--yes-remote'];
+    throw new StackError('usage.confirmation-required', `cannot confirm ${subject} without a terminal; use ${flag}`);
   }
-  const typed = await confirm(`${text}\nType ${expected} to do it: `);
+  const typed = await confirm(`${text}\nType ${expected} to confirm: `);
   if (signal.aborted || typed.trim() !== expected)
-    throw new StackError('precondition', `that is not ${expected}: nothing was done`);
+    throw new StackError('precondition.not-confirmed', `the input did not match "${expected}"; the drill was not run`);
 }
 
 /** Creates a prompt on the given terminal; null if the streams are not TTYs. */

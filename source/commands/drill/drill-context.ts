@@ -16,7 +16,6 @@ export type OpenDrillContextOptions = {
   readonly project: string;
   /** The value of `--cluster`; null if the stack has one cluster per system. */
   readonly cluster: string | null;
-  /** Returns the stack's current state. */
   readonly seen: () => StackState | null;
   /** Opens a monitor that polls faster than the UI's. */
   readonly openWatch: () => Promise<DrillMonitor>;
@@ -24,7 +23,6 @@ export type OpenDrillContextOptions = {
   readonly program: readonly string[];
 };
 
-/** Opens a new engine connection and returns the context that drills run in. */
 export async function openDrillContext(options: OpenDrillContextOptions): Promise<{
   readonly drilling: DrillRunner;
   /** Returns the applications in the project's configuration, or else the auto-discovered ones. */
@@ -41,17 +39,10 @@ export async function openDrillContext(options: OpenDrillContextOptions): Promis
     const own = all.filter(({ container }) => container.project === project);
     return (await loadProjectConfig(own, all))?.apps ?? [];
   };
+  const findMembers = async () =>
+    filterConnectionsByCluster(cluster, (await survey(engine, await engine.list(), { project })).access, seen());
   const drilling = createDrillRunner({
-    ground: {
-      engine,
-      openWatch,
-      apps: configuredApps,
-      project,
-      host,
-      env,
-      survey: async () =>
-        filterConnectionsByCluster(cluster, (await survey(engine, await engine.list(), { project })).access, seen()),
-    },
+    ground: { engine, openWatch, apps: configuredApps, project, host, env, survey: findMembers },
     deadManArgv: [...program, 'heal', '--dead-man'],
     ensureNettools: (onStep) => ensureNettools({ engine, env, project, onStep }),
   });
@@ -77,7 +68,7 @@ export function watchOf(monitor: Monitor): DrillMonitor {
     latest,
     refresh: () => monitor.refresh(),
     stop: () => monitor.stop(),
-    until(fulfilled, deadlineMs, signal) {
+    until(isMet, timeoutMs, signal) {
       return new Promise((resolve, reject) => {
         const settle = (finish: () => void): void => {
           clearTimeout(timer);
@@ -86,11 +77,11 @@ export function watchOf(monitor: Monitor): DrillMonitor {
           finish();
         };
         const check = (): void => {
-          const seen = latest();
-          if (seen !== null && fulfilled(seen)) settle(() => resolve(seen));
+          const state = latest();
+          if (state !== null && isMet(state)) settle(() => resolve(state));
         };
         const aborted = () => settle(() => reject(signal?.reason));
-        const timer = setTimeout(() => settle(() => resolve(null)), deadlineMs);
+        const timer = setTimeout(() => settle(() => resolve(null)), timeoutMs);
         const unsubscribe = store.subscribe(check);
         if (signal?.aborted) return aborted();
         signal?.addEventListener('abort', aborted, { once: true });

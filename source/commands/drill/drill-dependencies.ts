@@ -1,30 +1,22 @@
 import { drillsFor } from '../../drills/choose.ts';
-import type { DrillRunner } from '../../drills/drilling.ts';
 import type { DrillControllerDependencies } from '../../drills/drills.ts';
 import { healJournals, isLeftBehind } from '../../drills/journal/heal.ts';
 import { openJournal } from '../../drills/journal/journal.ts';
 import { createHealDependencies } from '../stack/healing.ts';
 
 /** Builds the dependencies for running drills from the terminal UI. */
-export function createScreenDrillDependencies({
-  drilling,
-  apps,
-  env,
-  project,
-}: {
-  readonly drilling: DrillRunner;
-  readonly apps: DrillControllerDependencies['apps'];
-  readonly env: NodeJS.ProcessEnv;
-  readonly project: string;
-}): DrillControllerDependencies {
+export function createScreenDrillDependencies(
+  options: Pick<DrillControllerDependencies, 'drilling' | 'apps'> & Parameters<typeof openJournal>[0],
+): DrillControllerDependencies {
+  const { drilling, apps, env, project } = options;
   const journal = openJournal({ env, project });
   return {
     drilling,
     apps,
-    plans: (seen) => drillsFor(seen).map((drill) => drilling.plan(drill, seen)),
+    plans: (state) => drillsFor(state).map((drill) => drilling.plan(drill, state)),
     async heal() {
       const messages: string[] = [];
-      const say = (sentence: string) => messages.push(sentence);
+      const say = (message: string) => messages.push(message);
       await healJournals({
         ...createHealDependencies(env),
         env,

@@ -23,6 +23,6 @@ export async function printDrillHistory(
     await write(`${printed === 0 ? '' : '\n'}${historyText(id, history, options)}\n`);
     printed += 1;
   }
-  if (printed === 0) await write(`no drill was run on "${project}" yet, as far as is known here\n`);
+  if (printed === 0) await write(`project "${project}" has no saved drill reports on this machine\n`);
   return 0;
 }

@@ -5,9 +5,9 @@ import type { DrillPlan } from '../../systems/kit/drills/types.ts';
 
 /** Formats a drill plan: the faults and their targets, the predicted downtime, and any blockers. */
 export function planText({ drill, breaks, predictions, tolerance, missing }: DrillPlan): string {
-  const what = breaks.map(({ fault, targets }) => {
+  const faults = breaks.map(({ fault, targets }) => {
     const names = targets.map(({ name, container }) => `${name} (container ${container})`).join(' and ');
-    return `${faultName(fault)}: ${names === '' ? 'nobody' : names}`;
+    return `${faultName(fault)}: ${names === '' ? 'no target' : names}`;
   });
   const predicted = measuredSystems().flatMap((system) => {
     const prediction = predictions[system];
@@ -15,14 +15,14 @@ export function planText({ drill, breaks, predictions, tolerance, missing }: Dri
     const target = formatTimeLimit(drill.expects[system]?.targetMs ?? 0);
     return [`  ${system.padEnd(8)} ${formatPredictedRange(prediction)}, target ${target}: ${prediction.why}`];
   });
-  const spare = Object.entries(tolerance).map(([system, members]) => `${system} ${members}`);
+  const canLose = Object.entries(tolerance).map(([system, members]) => `${system} can lose ${members}`);
   return [
     `${drill.id}: ${drill.does}`,
-    ...what.map((text) => `  ${text}`),
-    'predicted until writes go on',
+    ...faults.map((text) => `  ${text}`),
+    'predicted downtime:',
     ...predicted,
-    `may be lost at once: ${spare.join(', ')}`,
-    ...(missing.length === 0 ? [] : ['cannot be run now:', ...missing.map((text) => `  ${text}`)]),
+    `tolerance: ${canLose.join(', ')}`,
+    ...(missing.length === 0 ? [] : ['cannot run now:', ...missing.map((text) => `  ${text}`)]),
     '',
   ].join('\n');
 }

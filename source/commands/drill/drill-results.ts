@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises';
 import { StackError } from '../../base/errors.ts';
+import { reasonCodes, reasonTexts } from '../../drills/judge.ts';
 import { combineRuns, type StepProblem } from '../../drills/repeat.ts';
-import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
+import type { DrillReason, DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
 import type { TextOptions } from '../../text/plain-table.ts';
 import type { Flags } from '../flags.ts';
 import { repeatText } from './drill-runs-text.ts';
@@ -12,7 +13,7 @@ export type DrillRunResults = {
   readonly name: string;
   readonly runs: readonly DrillReport[];
   /** Failures of the chain itself, such as an unmet `until` condition, as opposed to failures of its drills. */
-  readonly broken: readonly string[];
+  readonly broken: readonly DrillReason[];
   /** For a dry run: whether every drill could be run. */
   readonly runnable: boolean;
   readonly stopped: boolean;
@@ -20,13 +21,8 @@ export type DrillRunResults = {
   readonly unfinished?: boolean;
 };
 
-export const drillExit: Readonly<Record<DrillVerdict, number>> = {
-  passed: 0,
-  failed: 1,
-  'not-run': 2,
-  inconclusive: 3,
-};
-const interrupted = 130;
+export const drillExit: Record<DrillVerdict, number> = { passed: 0, failed: 1, 'not-run': 2, inconclusive: 3 };
+const interruptedExit = 130;
 
 /** Writes the requested report files, prints the results and returns the exit code. */
 export async function printDrillResults(
@@ -36,19 +32,16 @@ export async function printDrillResults(
 ): Promise<number> {
   const { name, runs, broken, runnable, stopped, unfinished } = outcome;
   if (flags.dryRun) return runnable ? 0 : drillExit['not-run'];
-  const problems: readonly StepProblem[] = [
-    ...broken.map((why) => ({ verdict: 'failed', why }) as const),
-    ...(unfinished && runs.length > 0
-      ? [{ verdict: 'inconclusive', why: 'stopped before the last step' } as const]
-      : []),
-  ];
+  const problems = broken.map(({ text }): StepProblem => ({ verdict: 'failed', why: text }));
+  if (unfinished && runs.length > 0) problems.push({ verdict: 'inconclusive', why: 'stopped before the last step' });
   // Write the files first, because the reader of stdout may be slow or gone.
   const writeError = await writeReportFiles(runs, problems, flags).then(
     () => null,
     (error: unknown) => error,
   );
   const [only] = runs;
-  const all = { ...combineRuns(name, runs, problems), ...(broken.length === 0 ? {} : { broken }) };
+  const stepFailures = broken.length === 0 ? {} : { broken: reasonTexts(broken), brokenCodes: reasonCodes(broken) };
+  const all = { ...combineRuns(name, runs, problems), ...stepFailures };
   const { verdict } = all.summary;
   const isSingle = runs.length === 1 && broken.length === 0 && only?.verdict === verdict;
   if (flags.json) await output.write(`${JSON.stringify(isSingle ? only : all, null, 2)}\n`);
@@ -59,14 +52,10 @@ export async function printDrillResults(
     for (const { why } of problems) await output.write(`${why}\n`);
   }
   if (writeError !== null) throw writeError;
-  return stopped ? interrupted : drillExit[verdict];
+  return stopped ? interruptedExit : drillExit[verdict];
 }
 
-async function writeReportFiles(
-  runs: readonly DrillReport[],
-  problems: readonly StepProblem[],
-  flags: Flags,
-): Promise<void> {
+async function writeReportFiles(runs: readonly DrillReport[], problems: readonly StepProblem[], flags: Flags) {
   if (flags.junit !== undefined) {
     const { formatJunit } = await import('../../drills/report/report-junit.ts');
     await writeReportFile(flags.junit, formatJunit(runs, problems));
@@ -91,6 +80,6 @@ function tallyText(runs: readonly DrillReport[]): string {
 
 async function writeReportFile(path: string, text: string): Promise<void> {
   await writeFile(path, text).catch((cause: unknown) => {
-    throw new StackError('rejected', `${path} cannot be written`, { cause });
+    throw new StackError('rejected.cannot-write', `cannot write the report file ${path}`, { cause });
   });
 }

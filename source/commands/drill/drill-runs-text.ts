@@ -1,10 +1,10 @@
 import * as format from '../../base/format.ts';
 import { formatAppRecovery, isFailing } from '../../drills/app/judge.ts';
 import { formatDrillDuration, median } from '../../drills/format-durations.ts';
-import { drillMetricLabels, type RepeatedDrillResult, worstVerdict } from '../../drills/repeat.ts';
+import { drillMetricLabels, type RepeatedDrillResult } from '../../drills/repeat.ts';
 import { compareWithEarlierRuns } from '../../drills/report/compare.ts';
-import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { type Colour, cell, heading, joinBlocks, rightCell, type TextOptions, table } from '../../text/plain-table.ts';
+import type { DrillReport } from '../../systems/kit/drills/types.ts';
+import { cell, heading, joinBlocks, rightCell, type TextOptions, table } from '../../text/plain-table.ts';
 import { labelledLines, verdictLine } from './drill-text.ts';
 
 /** Formats the runs of `drill --repeat N`: their verdicts, and the minimum, median and maximum per system. */
@@ -23,41 +23,30 @@ export function repeatText({ drill, runs, summary }: RepeatedDrillResult, option
     heading(system.system, null, [format.plural(summary.runs, 'run')], opts),
     ...table(
       ['', rightCell('MIN'), rightCell('MEDIAN'), rightCell('MAX'), rightCell('MEASURED IN'), ''],
-      drillMetricLabels.flatMap(([figure, name]) => {
-        const spread = system[figure];
-        if (spread === null || (figure === 'twoPrimariesMs' && spread.max === 0)) return [];
-        const write = figure === 'lost' ? format.count : formatDrillDuration;
+      drillMetricLabels.flatMap(([metric, name]) => {
+        const spread = system[metric];
+        if (spread === null || (metric === 'twoPrimariesMs' && spread.max === 0)) return [];
+        const write = metric === 'lost' ? format.count : formatDrillDuration;
         const values = [spread.min, spread.median, spread.max].map((value) => rightCell(write(value)));
         return [[cell(name), ...values, rightCell(`${spread.of} of ${summary.runs}`), cell('')]];
       }),
       opts,
     ),
   ]);
-  const apps = [
-    ...Map.groupBy(
-      runs.flatMap((run) => run.apps ?? []),
-      ({ app }) => app,
-    ),
-  ].map(([app, of]) => {
-    const outages = of.flatMap(({ outageMs }) => outageMs ?? []);
-    const spread = `out for ${formatDrillDuration(Math.min(...outages))} to ${formatDrillDuration(Math.max(...outages))}, median ${formatDrillDuration(median(outages))}`;
-    return labelledLines(
-      'app',
-      `${app}: back in ${of.filter((one) => !isFailing(one)).length} of ${of.length}${outages.length > 0 ? `, ${spread}` : ''}`,
-      opts,
-    );
+  const appResults = runs.flatMap((run) => run.apps ?? []);
+  const apps = [...Map.groupBy(appResults, ({ app }) => app)].map(([app, results]) => {
+    const outages = results.flatMap(({ outageMs }) => outageMs ?? []);
+    const [min, max, middle] = [Math.min(...outages), Math.max(...outages), median(outages)].map(formatDrillDuration);
+    const downtime = outages.length > 0 ? `, downtime ${min} to ${max}, median ${middle}` : '';
+    const recovered = `${results.filter((one) => !isFailing(one)).length} of ${format.plural(results.length, 'run')}`;
+    return labelledLines('app', `${app}: recovered in ${recovered}${downtime}`, opts);
   });
   return joinBlocks([head, ...apps, ...systems], opts);
 }
 
-const colours: Readonly<Record<DrillVerdict, Colour | undefined>> = {
-  ...{ passed: undefined, failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' },
-};
+const colours = { passed: undefined, failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' } as const;
 
-/**
- * Formats `drill --history`: how the latest run compares with earlier ones, then one row per run and system.
- * `reports` must be sorted oldest first; `notes` describe files that could not be read.
- */
+/** Formats `drill --history`. `reports` must be sorted oldest first; `notes` describe files that could not be read. */
 export function historyText(
   drill: string,
   { reports, notes }: { readonly reports: readonly DrillReport[]; readonly notes: readonly string[] },
@@ -66,17 +55,13 @@ export function historyText(
   const opts = { ...options, width: Math.max(40, options.width) };
   const noteLines = notes.flatMap((note) => labelledLines('note', note, opts));
   const newest = reports.at(-1);
-  if (newest === undefined)
-    return joinBlocks([[`${drill}  was not run yet, as far as is known here`, ...noteLines]], opts);
+  if (newest === undefined) return joinBlocks([[`${drill}  has no saved runs on this machine`, ...noteLines]], opts);
   const earlier = format.plural(reports.length - 1, 'earlier run');
+  const facts = [drill, newest.stack, format.plural(reports.length, 'run'), 'oldest first'];
   const head = [
-    verdictLine(
-      worstVerdict([newest]),
-      [drill, newest.stack, format.plural(reports.length, 'run'), 'the newest last'],
-      opts,
-    ),
+    verdictLine(newest.verdict, facts, opts),
     ...compareWithEarlierRuns(reports).flatMap(({ system, figure, nowMs, beforeMs, words }) => {
-      const name = figure === 'writableMs' ? 'writable after' : 'outage of';
+      const name = figure === 'writableMs' ? 'writable after' : 'downtime (RTO)';
       const before = beforeMs === null ? '' : `; median of ${earlier}: ${formatDrillDuration(beforeMs)}`;
       return labelledLines(system, `${name} ${formatDrillDuration(nowMs)}, ${words}${before}`, opts);
     }),
@@ -95,16 +80,11 @@ export function historyText(
       }),
     ];
   });
-  const titles = [
-    'STARTED (UTC)',
-    'VERDICT',
-    'SYSTEM',
-    rightCell('WRITABLE'),
-    rightCell('OUTAGE'),
-    rightCell('LOST'),
-    'WHY',
-  ];
-  return joinBlocks([head, table(titles, lines, opts)], opts);
+  const metricTitles = ['WRITABLE', 'DOWNTIME', 'LOST'].map((title) => rightCell(title));
+  return joinBlocks(
+    [head, table(['STARTED (UTC)', 'VERDICT', 'SYSTEM', ...metricTitles, 'REASON'], lines, opts)],
+    opts,
+  );
 }
 
 const metricCells = (result: DrillReport['systems'][number] | null) => [

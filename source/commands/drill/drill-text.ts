@@ -1,10 +1,15 @@
 import * as format from '../../base/format.ts';
 import { formatAppRecovery, formatRemedies, isFailing } from '../../drills/app/judge.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../../drills/format-durations.ts';
+import {
+  describeLostWrites,
+  formatDrillDuration,
+  formatLostWrites,
+  formatPredictedRange,
+  formatTimeLimit,
+} from '../../drills/format-durations.ts';
 import { overloadNotes } from '../../drills/report/host-load.ts';
 import type { DrillReport, DrillVerdict, SystemResult } from '../../systems/kit/drills/types.ts';
 import {
-  type Colour,
   cell,
   hangingIndent,
   heading,
@@ -17,35 +22,27 @@ import {
 } from '../../text/plain-table.ts';
 import { bandLegend, bandLines, phaseLegend } from './drill-band.ts';
 
-const colours: Readonly<Record<DrillVerdict, Colour>> = {
-  ...{ passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' },
-};
+const colours = { passed: 'green', failed: 'red', inconclusive: 'yellow', 'not-run': 'magenta' } as const;
 /** How many lost write ids to print; the JSON and HTML reports contain the first hundred. */
 const maxLostShown = 5;
 
-/**
- * Formats a drill report: the verdict and its reason, the fault and its target, then per system the write timeline,
- * measured and predicted times, write counts and data loss, and finally the events. Lines fit `width` (at least 40) and
- * have no trailing spaces. There is no trailing newline.
- */
+/** Formats a drill report for the terminal. Lines fit `width` (at least 40); there is no trailing space or newline. */
 export function drillText(report: DrillReport, options: TextOptions): string {
   const opts = { ...options, width: Math.max(40, options.width) };
   const blocks = [
     headLines(report, opts),
     ...(report.apps === undefined ? [] : [appLines(report.apps, opts)]),
-    ...(report.cures === undefined
-      ? []
-      : [formatRemedies(report).flatMap((text) => labelledLines('mend', text, opts))]),
+    ...(report.cures ? [formatRemedies(report).flatMap((text) => labelledLines('fix', text, opts))] : []),
     ...report.systems.map((result, index) => systemLines(result, index === 0, opts)),
     ...(report.timeline.length === 0 ? [] : [eventLines(report, opts)]),
   ];
   return joinBlocks(blocks, opts);
 }
 
-/** `PASSED  patroni-leader-kill · paws`. */
+/** Formats a report's first line, such as `PASSED  patroni-leader-kill · paws`. */
 export function verdictLine(verdict: DrillVerdict, facts: readonly string[], { color, width }: TextOptions): string {
-  const word = verdict.toUpperCase().replace('-', ' ');
-  return `${paint(word, colours[verdict], color)}  ${format.clip(facts.join(' · '), width - word.length - 2)}`;
+  const label = verdict.toUpperCase().replace('-', ' ');
+  return `${paint(label, colours[verdict], color)}  ${format.clip(facts.join(' · '), width - label.length - 2)}`;
 }
 
 /** Formats a label in a fixed-width column, with wrapped text next to it. */
@@ -64,21 +61,14 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
     ...overloadNotes(report).flatMap((text) =>
       labelledLines('note', text, opts).map((line) => paint(line, 'yellow', opts.color)),
     ),
-    ...labelledLines('does', does, opts),
-    ...labelledLines('fault', `${fault} of ${target}, ${when}`, opts),
-    ...(injectedAt === null && healed
-      ? []
-      : labelledLines('healed', healed ? 'yes' : 'NO: paws-top heal undoes what is left', opts)),
+    ...labelledLines('drill', does, opts),
+    ...labelledLines('fault', `${fault}: ${target}, ${when}`, opts),
+    ...(injectedAt === null && healed ? [] : labelledLines('healed', healed ? 'yes' : 'NO: run paws-top heal', opts)),
   ];
 }
 
-/** Formats the table of application health checks. */
 function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): string[] {
-  const titles = [
-    'APPLICATION',
-    ...['REQUESTS', 'FAILED', 'SLOWEST', 'OUTAGE', 'BACK AFTER', 'ITS OWN'].map((title) => rightCell(title)),
-    '',
-  ];
+  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'BACK AFTER', 'AFTER DB'].map((one) => rightCell(one));
   const rows = apps.map((one) => [
     cell(format.clip(one.app, Math.max(20, opts.width - 60))),
     rightCell(format.count(one.requests)),
@@ -89,24 +79,23 @@ function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): st
     rightCell(formatDrillDuration(one.ownMs)),
     cell(''),
   ]);
-  return table(titles, rows, opts);
+  return table(['APPLICATION', ...titles, ''], rows, opts);
 }
 
 function systemLines(result: SystemResult, first: boolean, opts: TextOptions): string[] {
   const { system, phases, predicted, writes, leaderBefore, leaderAfter, failures, lane } = result;
-  const lost = writes.lost === null ? 'lost not known' : `${format.count(writes.lost)} lost`;
   const leaders =
     leaderBefore === leaderAfter ? `leader ${leaderBefore ?? '?'}` : `${leaderBefore ?? '?'} → ${leaderAfter ?? '?'}`;
   const writable =
-    phases.writableMs === null ? 'not seen writable again' : `writable after ${formatDrillDuration(phases.writableMs)}`;
+    phases.writableMs === null ? 'writes did not resume' : `writable after ${formatDrillDuration(phases.writableMs)}`;
   return [
-    heading(system, null, [writable, lost, leaders], opts),
+    heading(system, null, [writable, describeLostWrites(writes.lost), leaders], opts),
     ...failures.flatMap((text) => labelledLines('failed', text, opts).map((line) => paint(line, 'red', opts.color))),
     ...(lane.acked.length === 0 ? [] : bandLines(result, opts)),
     ...(first
       ? [...indented(phaseLegend, opts), ...indented(bandLegend, opts)].map((line) => paint(line, 'dim', opts.color))
       : []),
-    ...timeLines(result, opts),
+    ...metricLines(result, opts),
     ...writeLines(result, opts),
     ...lostLines(result, opts),
     ...labelledLines('durability', writes.durability, opts),
@@ -114,45 +103,28 @@ function systemLines(result: SystemResult, first: boolean, opts: TextOptions): s
   ];
 }
 
-function timeLines(
-  { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures }: SystemResult,
-  opts: TextOptions,
-) {
-  const expectsNoDowntime = predicted.maxMs === 0;
-  const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
-  const row = (name: string, ms: number | null, expected = '', target = '', note = '', colour?: Colour) => [
+function metricLines(result: SystemResult, opts: TextOptions): string[] {
+  const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures, writes } = result;
+  const isLate = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
+  const time = (ms: number | null, isBad = false) => rightCell(formatDrillDuration(ms), isBad ? 'red' : undefined);
+  // The prediction is for the recovery time, or for the downtime if none is expected.
+  const row = (name: string, measured: ReturnType<typeof time>, isPredicted = false, target = '') => [
     cell(name),
-    rightCell(formatDrillDuration(ms), colour),
-    rightCell(expected),
+    measured,
+    rightCell(isPredicted ? formatPredictedRange(predicted) : ''),
     rightCell(target),
-    cell(note, 'yellow'),
+    cell(isPredicted && asPredicted === false ? 'outside the prediction' : '', 'yellow'),
   ];
-  const note = asPredicted === false ? 'outside the prediction' : '';
-  return table(
-    ['TIME', rightCell('MEASURED'), rightCell('PREDICTED'), rightCell('TARGET'), ''],
-    [
-      row('detected', phases.detectedMs),
-      row('elected', phases.electedMs),
-      row(
-        'writable',
-        phases.writableMs,
-        expectsNoDowntime ? '' : formatPredictedRange(predicted),
-        formatTimeLimit(targetMs),
-        expectsNoDowntime ? '' : note,
-        late ? 'red' : undefined,
-      ),
-      row('redundant', phases.redundantMs),
-      row(
-        'outage',
-        outageMs,
-        expectsNoDowntime ? formatPredictedRange(predicted) : '',
-        '',
-        expectsNoDowntime ? note : '',
-      ),
-      ...(twoPrimariesMs > 0 ? [row('two primaries', twoPrimariesMs, '', '', '', 'red')] : []),
-    ],
-    opts,
-  );
+  const rows = [
+    row('detected', time(phases.detectedMs)),
+    row('elected', time(phases.electedMs)),
+    row('writable', time(phases.writableMs, isLate), predicted.maxMs !== 0, formatTimeLimit(targetMs)),
+    row('redundant', time(phases.redundantMs)),
+    row('downtime (RTO)', time(outageMs), predicted.maxMs === 0),
+    row('data loss (RPO)', rightCell(formatLostWrites(writes.lost))),
+    ...(twoPrimariesMs > 0 ? [row('split brain', time(twoPrimariesMs, true))] : []),
+  ];
+  return table(['METRIC', rightCell('MEASURED'), rightCell('PREDICTED'), rightCell('TARGET'), ''], rows, opts);
 }
 
 function writeLines({ writes }: SystemResult, opts: TextOptions): string[] {
@@ -170,11 +142,11 @@ function writeLines({ writes }: SystemResult, opts: TextOptions): string[] {
 }
 
 function lostLines({ writes, lostWrites }: SystemResult, opts: TextOptions): string[] {
-  if (writes.lost === null) return labelledLines('read back', 'nobody could: what was lost is not known', opts);
+  if (writes.lost === null) return labelledLines('read back', 'not done, so data loss is unknown', opts);
   const facts = [
     `${format.count(writes.lost)} lost`,
     `${format.count(writes.unexpected)} unexpected`,
-    `${format.count(writes.recovered)} recovered (indeterminate, and there)`,
+    `${format.count(writes.recovered)} recovered (indeterminate but stored)`,
   ];
   const shown = lostWrites.slice(0, maxLostShown);
   const more = writes.lost - shown.length;
@@ -194,7 +166,7 @@ function eventLines({ timeline }: DrillReport, opts: TextOptions): string[] {
   const widest = Math.min(12, Math.max(...timeline.map(({ source }) => format.width(format.sanitizeLine(source)))));
   const left = 2 + 9 + 2 + widest + 2;
   return [
-    heading('what happened', null, ['seconds from the injection'], opts),
+    heading('timeline', null, ['seconds since the fault'], opts),
     ...timeline.flatMap(({ atMs, source, text }) =>
       wrap(text, opts.width - left).map((line, index) =>
         index > 0

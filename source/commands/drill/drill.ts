@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type App, parseApps } from '../../base/app.ts';
-import { StackError, toProblem } from '../../base/errors.ts';
+import { errorCodeOf, StackError, toProblem } from '../../base/errors.ts';
 import { redactedAppName } from '../../drills/app/app.ts';
 import { drillCatalogue } from '../../drills/catalogue.ts';
 import type { ChainStep, WaitCondition } from '../../drills/chain.ts';
@@ -42,20 +42,19 @@ export function drillList(json: boolean): string {
   if (json) return `${JSON.stringify(drillCatalogue, null, 2)}\n`;
   const width = Math.max(...drillCatalogue.map(({ id }) => id.length));
   const rows = drillCatalogue.map(({ id, does }) => `${id.padEnd(width)}  ${does}\n`);
-  return `${rows.join('')}${'random'.padEnd(width)}  Draws --steps drills by --seed from those within the tolerance.\n`;
+  return `${rows.join('')}${'random'.padEnd(width)}  Runs --steps random drills that the stack can tolerate, chosen by --seed.\n`;
 }
 
 /** Runs the drills selected by the arguments and flags, one by one. @throws StackError `usage` if none is selected */
 export async function runDrills(options: DrillOptions): Promise<DrillRunResults> {
   const { flags, drilling, watch, stdout, stderr, signal } = options;
-  const seen = await waitForFirstState(watch, signal);
-  const { name, steps, untilFailed, apps: fileApps = [] } = await programOf(options, seen);
+  const state = await waitForFirstState(watch, signal);
+  const { name, steps, untilFailed, apps: fileApps = [] } = await programOf(options, state);
   const apps = [...fileApps, ...appsOf(flags)];
-  const probed = (apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? [])).map(
-    redactedAppName,
-  );
+  const listedApps = apps.length > 0 || !flags.dryRun ? apps : ((await options.projectApps?.()) ?? []);
+  const probed = listedApps.map(redactedAppName);
   const runs: DrillReport[] = [];
-  const broken: string[] = [];
+  const broken: DrillRunResults['broken'][number][] = [];
   let isConfirmed = false;
   let runnable = true;
 
@@ -67,13 +66,15 @@ export async function runDrills(options: DrillOptions): Promise<DrillRunResults>
     }
     if (step.kind === 'until') {
       if (flags.dryRun || (await waitForCondition(watch, step, signal)) || signal.aborted) continue;
-      broken.push(`${step.condition} did not come about within ${step.withinMs / 1000} s`);
+      const text = `the condition "${step.condition}" was not met within ${step.withinMs / 1000} s`;
+      broken.push({ code: 'drill.until-timeout', text });
       break;
     }
     const timeoutMs: number = runs.length > 0 ? nextDrillTimeoutMs : runnable ? readyTimeoutMs : 0;
     const plan: DrillPlan | null = await planWhenReady(options, step, timeoutMs).catch((error: unknown) => {
       if (runs.length === 0) throw error;
-      if (!signal.aborted) broken.push(toProblem(error).message); // still report the earlier results
+      const problem = toProblem(error); // not thrown, so that the earlier results are still reported
+      if (!signal.aborted) broken.push({ code: errorCodeOf(problem), text: problem.message });
       return null;
     });
     if (plan === null) break;
@@ -86,12 +87,8 @@ export async function runDrills(options: DrillOptions): Promise<DrillRunResults>
     if (!isConfirmed) await confirmDrill(options, drilling.facts().remote, steps.length === 1 ? plan : { name, plan });
     isConfirmed = true;
     stderr.write(planText(plan));
-    const report = await drilling.run(plan, {
-      apps,
-      perSecond: flags.rate,
-      signal,
-      onProgress: createProgressPrinter(stderr),
-    });
+    const onProgress = createProgressPrinter(stderr);
+    const report = await drilling.run(plan, { apps, perSecond: flags.rate, signal, onProgress });
     runs.push(report);
     // Never inject another fault into a stack that has not healed.
     if (!report.healed || (untilFailed && (report.verdict !== 'passed' || broken.length > 0))) break;
@@ -103,25 +100,18 @@ export async function runDrills(options: DrillOptions): Promise<DrillRunResults>
 }
 
 function appsOf({ app, appCommand, appHeader, ...flags }: Flags): readonly App[] {
-  const fail = (what: string): never => {
-    throw new StackError('usage', `--app: ${what}`);
+  const fail = (problem: string): never => {
+    throw new StackError('usage.invalid-value', `--app: ${problem}`);
   };
-  const named = appHeader.map((line) => /^([^:]+):\s*(.*)$/s.exec(line)?.slice(1) ?? fail("a header is 'Name: value'"));
-  const headers = named.length === 0 ? undefined : Object.fromEntries(named);
-  const requestOptions = {
-    method: flags.appMethod,
-    headers,
-    body: flags.appBody,
-    status: flags.appStatus,
-    text: flags.appText,
-  };
-  if (app.length === 0 && Object.values(requestOptions).some((value) => value !== undefined)) {
-    fail('a method, header, body, status or text needs the URL that it is for');
-  }
-  return parseApps(
-    [...app.map((url) => ({ url, ...requestOptions })), ...(appCommand === undefined ? [] : [{ command: appCommand }])],
-    fail,
-  );
+  const parseHeader = (line: string) =>
+    /^([^:]+):\s*(.*)$/s.exec(line)?.slice(1) ?? fail("a header must have the form 'Name: value'");
+  const headers = appHeader.length === 0 ? undefined : Object.fromEntries(appHeader.map(parseHeader));
+  const { appMethod: method, appBody: body, appStatus: status, appText: text } = flags;
+  const request = { method, headers, body, status, text };
+  if (app.length === 0 && Object.values(request).some((value) => value !== undefined))
+    fail('a URL is required for --app-method, --app-header, --app-body, --app-status and --app-text');
+  const commands = appCommand === undefined ? [] : [{ command: appCommand }];
+  return parseApps([...app.map((url) => ({ url, ...request })), ...commands], fail);
 }
 
 type Program = {
@@ -129,11 +119,11 @@ type Program = {
   readonly steps: readonly ChainStep[];
   /** Stop at the first failure, because each step of a chain depends on the previous one. */
   readonly untilFailed: boolean;
-  /** Applications from the drill file; if absent, only those from the flags are checked. */
+  /** The applications in the drill file, checked in addition to those from the flags. */
   readonly apps?: readonly App[];
 };
 
-async function programOf({ flags, words, file, projectApps }: DrillOptions, seen: StackState): Promise<Program> {
+async function programOf({ flags, words, file, projectApps }: DrillOptions, state: StackState): Promise<Program> {
   const [id] = words;
   const times = (drills: readonly (string | Drill)[]): readonly ChainStep[] =>
     Array.from({ length: flags.repeat }, () =>
@@ -141,33 +131,29 @@ async function programOf({ flags, words, file, projectApps }: DrillOptions, seen
     ).flat();
   if (file !== undefined) {
     if (id !== undefined)
-      throw new StackError('usage', `a chain says itself what it runs: leave out "${id}" or --file`);
+      throw new StackError('usage.conflicting-flags', `cannot use both the drill name "${id}" and --file`);
     const hasApps = appsOf(flags).length > 0 || ((await projectApps?.()) ?? []).length > 0;
-    const chain = file({ seen, hasApps });
-    return {
-      name: chain.name,
-      steps: Array.from({ length: flags.repeat }, () => chain.steps).flat(),
-      untilFailed: true,
-      ...(chain.apps.length === 0 ? {} : { apps: chain.apps }),
-    };
+    const chain = file({ seen: state, hasApps });
+    return { ...chain, steps: Array.from({ length: flags.repeat }, () => chain.steps).flat(), untilFailed: true };
   }
   if (id === undefined) {
-    throw new StackError('usage', `say which drill: ${[...drillCatalogue.map((one) => one.id), 'random'].join(', ')}`);
+    const ids = [...drillCatalogue.map((one) => one.id), 'random'].join(', ');
+    throw new StackError('usage.missing-argument', `missing drill name (valid: ${ids})`);
   }
   if (id === 'random') {
-    const drills = drawDrills({ seed: flags.seed, steps: flags.steps, drills: drillsFor(seen) });
+    const drills = drawDrills({ seed: flags.seed, steps: flags.steps, drills: drillsFor(state) });
     return { name: `random --seed ${flags.seed}`, steps: times(drills), untilFailed: false };
   }
-  return { name: id, steps: times([findDrill(id, seen)]), untilFailed: false };
+  return { name: id, steps: times([findDrill(id, state)]), untilFailed: false };
 }
 
 async function waitForFirstState(watch: DrillMonitor, signal: AbortSignal): Promise<StackState> {
   const isInvalid = ({ snapshot }: StackState): boolean => snapshot.engine.problem?.kind === 'usage';
-  const seen = await watch.until((now) => hasMonitoredTargets(now.snapshot) || isInvalid(now), readyTimeoutMs, signal);
-  if (seen !== null) requireValidFiles(seen.snapshot);
-  if (seen === null)
-    throw new StackError('no-engine', 'there is nothing to drill: no container of a known system was found');
-  return seen;
+  const state = await watch.until((now) => hasMonitoredTargets(now.snapshot) || isInvalid(now), readyTimeoutMs, signal);
+  if (state === null)
+    throw new StackError('no-engine.no-stack', 'cannot run a drill: no container of a supported system was found');
+  requireValidFiles(state.snapshot);
+  return state;
 }
 
 /** Returns the drill's plan as soon as it has no blockers, or with its blockers when the timeout expires. */
@@ -176,8 +162,8 @@ async function planWhenReady(
   { drill, limits }: Extract<ChainStep, { kind: 'drill' }>,
   timeoutMs: number,
 ): Promise<DrillPlan> {
-  const seen = watch.latest() ?? (await waitForFirstState(watch, signal));
-  const found = typeof drill === 'string' ? findDrill(drill, seen) : drill;
+  const state = watch.latest() ?? (await waitForFirstState(watch, signal));
+  const found = typeof drill === 'string' ? findDrill(drill, state) : drill;
   const wanted = Object.keys(limits).length === 0 ? found : { ...found, limits };
   const delays = wanted.breaks.some(({ fault }) => fault.kind === 'delay');
   const fulfilled = (now: StackState) => drilling.plan(wanted, now).missing.length === 0;
@@ -194,7 +180,7 @@ async function planWhenReady(
     const waitMs = Math.max(0, Math.min(left, recheckIntervalMs));
     const readyState = await watch.until((now) => isRefreshed && fulfilled(now), waitMs, signal).catch(() => null);
     if (readyState !== null || left <= 0 || signal.aborted)
-      return drilling.plan(wanted, readyState ?? watch.latest() ?? seen);
+      return drilling.plan(wanted, readyState ?? watch.latest() ?? state);
   }
 }
 /** Poll interval for the journal and for other processes' drills, which the monitor does not report. */
@@ -202,14 +188,10 @@ const recheckIntervalMs = 1_000;
 
 type Until = Extract<ChainStep, { kind: 'until' }>;
 
-async function waitForCondition(
-  watch: DrillMonitor,
-  { condition, withinMs }: Until,
-  signal: AbortSignal,
-): Promise<boolean> {
+async function waitForCondition(watch: DrillMonitor, { condition, withinMs }: Until, signal: AbortSignal) {
   await watch.refresh();
-  return (await watch.until((seen) => isConditionMet(condition, seen), withinMs, signal).catch(() => null)) !== null;
+  return (await watch.until((now) => isConditionMet(condition, now), withinMs, signal).catch(() => null)) !== null;
 }
 
-const isConditionMet = (condition: WaitCondition, seen: StackState): boolean =>
-  condition === 'ok' ? seen.report.verdict.level === 'ok' : isWritable(seen, condition.slice(0, -'.writable'.length));
+const isConditionMet = (condition: WaitCondition, state: StackState): boolean =>
+  condition === 'ok' ? state.report.verdict.level === 'ok' : isWritable(state, condition.slice(0, -'.writable'.length));

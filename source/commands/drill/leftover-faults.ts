@@ -8,18 +8,19 @@ export async function healLeftoverFaults(
   flags: Flags,
   env: NodeJS.ProcessEnv,
   headless: boolean,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<readonly JournalEntry[]> {
+  const heal = headless && flags.heal && !flags.readOnly;
   const left = await healAtStart({
     env,
     project: flags.project ?? null,
     ...createHealDependencies(env),
-    heal: headless && flags.heal && !flags.readOnly,
-    say,
+    heal,
+    say: log,
   });
   if (headless && left.length > 0) {
-    const what = left.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');
-    say(`left from an earlier run: ${what}; \`paws-top heal\` undoes it`);
+    const faults = left.map((entry) => `${entry.what} in "${entry.project}"`).join(', ');
+    log(`an earlier run left changes that are not undone: ${faults}; run \`paws-top heal\``);
   }
   return left;
 }

@@ -4,22 +4,16 @@ import { followDrills } from '../../drills/journal/follow-drills.ts';
 import type { Monitor } from '../../monitor/types.ts';
 import { systemOf } from '../../systems/by-system.ts';
 
-/**
- * Adds the drills and actions of any process to a monitor's timeline, until this process exits. Returns a lookup that
- * uses the fault journal to find the drill or action that caused a change.
- */
-export function trackDrillsOnTimeline({
-  env,
-  monitor,
-  project: named,
-}: {
+/** Adds the drills and actions of any process to a monitor's timeline. Returns a lookup of which one caused a change. */
+export function trackDrillsOnTimeline(options: {
   readonly env: NodeJS.ProcessEnv;
   readonly monitor: Monitor;
   /** The value of `--project`; null for the monitored stack. */
   readonly project: string | null;
 }): ReturnType<typeof createEventAttributor> {
+  const { env, monitor } = options;
   const currentSnapshot = () => monitor.store.get()?.snapshot ?? null;
-  const project = () => named ?? currentSnapshot()?.stack ?? '';
+  const project = () => options.project ?? currentSnapshot()?.stack ?? '';
   const log = openFaultLog(env, project);
   followDrills({
     env,

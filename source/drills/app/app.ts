@@ -4,9 +4,10 @@ import { request as requestHttps } from 'node:https';
 import type { App } from '../../base/app.ts';
 import { clip } from '../../base/format.ts';
 import { redactShellCommand } from '../../base/redact/arguments.ts';
+import type { DrillReason } from '../../systems/kit/drills/types.ts';
 
 /** Health-checks an application once. Resolves with a short failure reason, or null if it is healthy. */
-export type CheckApp = (app: App, timeoutMs: number, onBody?: (body: string) => void) => Promise<string | null>;
+export type CheckApp = (app: App, timeoutMs: number, onBody?: (body: string) => void) => Promise<DrillReason | null>;
 
 const secretParameter = /pass|secret|token|key|auth/i;
 /** Matches the options and variables that pass a password to curl, redis-cli and similar tools. */
@@ -29,39 +30,34 @@ export function redactedAppName(app: App): string {
 export const checkApp: CheckApp = (app, timeoutMs, onBody = () => {}) =>
   'command' in app ? checkCommand(app.command, timeoutMs) : checkUrl(app, timeoutMs, onBody);
 
-/** Response bodies are only read up to this size. */
 const maxBodyBytes = 65_536;
 
 /** Sends the request on a new connection, like a new client. Skips certificate checks to allow development certificates. */
-function checkUrl(
-  app: Extract<App, { readonly url: string }>,
-  timeoutMs: number,
-  onBody: (body: string) => void,
-): Promise<string | null> {
+function checkUrl(app: Extract<App, { readonly url: string }>, timeoutMs: number, onBody: (body: string) => void) {
   const { url, method = 'GET', headers = {}, body, status, text } = app;
-  return new Promise((resolve) => {
+  return new Promise<DrillReason | null>((resolve) => {
     const open = url.startsWith('https:') ? requestHttps : requestHttp;
     const request = open(url, { method, headers, agent: false, rejectUnauthorized: false });
-    const timer = setTimeout(() => end(`no answer within ${timeoutMs / 1_000} s`), timeoutMs);
-    function end(failure: string | null): void {
+    const timer = setTimeout(() => end('app.timeout', `no answer within ${timeoutMs / 1_000} s`), timeoutMs);
+    function end(code: string | null, message = ''): void {
       clearTimeout(timer);
       request.destroy();
-      resolve(failure && shorten(failure));
+      resolve(code === null ? null : { code, text: shorten(message) });
     }
-    request.on('error', (error: NodeJS.ErrnoException) => end(error.code ?? error.message));
-    request.on('response', (response) => {
+    const onError = (error: NodeJS.ErrnoException) => end('app.connection-failed', error.code ?? error.message);
+    request.on('error', onError).on('response', (response) => {
       const { statusCode = 0 } = response;
       const isExpectedStatus = status === undefined ? statusCode < 400 : statusCode === status;
-      if (!isExpectedStatus) return end(`HTTP ${statusCode}`);
+      if (!isExpectedStatus) return end('app.wrong-status', `HTTP ${statusCode}`);
       let responseBody = '';
-      const hasExpectedText = (): boolean => text === undefined || responseBody.includes(text);
+      const checkBody = () =>
+        responseBody.includes(text ?? '') ? end(null) : end('app.text-missing', `response does not contain "${text}"`);
       response.setEncoding('utf8').on('data', (chunk: string) => {
         responseBody += chunk;
-        if (responseBody.length > maxBodyBytes) end(hasExpectedText() ? null : `without "${text}"`);
+        if (responseBody.length > maxBodyBytes) checkBody();
       });
       response.on('end', () => onBody(responseBody));
-      response.on('end', () => end(hasExpectedText() ? null : `without "${text}"`));
-      response.on('error', (error: NodeJS.ErrnoException) => end(error.code ?? error.message));
+      response.on('end', checkBody).on('error', onError);
     });
     // Node does not set the framing headers for the body of a GET or DELETE request.
     if (body !== undefined) request.setHeader('content-length', Buffer.byteLength(body));
@@ -70,11 +66,11 @@ function checkUrl(
 }
 
 /** Runs the command in its own process group, so that killing it also kills the shell's children. */
-const checkCommand = (command: string, timeoutMs: number): Promise<string | null> =>
-  new Promise<string | null>((resolve, reject) => {
+const checkCommand = (command: string, timeoutMs: number) =>
+  new Promise<DrillReason | null>((resolve, reject) => {
     const child = spawn(command, { shell: true, detached: true, stdio: 'ignore' });
     const kill = (): void => {
-      resolve(`not done within ${timeoutMs / 1_000} s`);
+      resolve({ code: 'app.timeout', text: `command timed out after ${timeoutMs / 1_000} s` });
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
     };
     const timer = setTimeout(kill, timeoutMs);
@@ -82,6 +78,6 @@ const checkCommand = (command: string, timeoutMs: number): Promise<string | null
     child.on('error', reject).on('close', (code, signal) => {
       clearTimeout(timer);
       process.off('exit', kill);
-      resolve(code === 0 ? null : `exit ${code ?? signal}`);
+      resolve(code === 0 ? null : { code: 'app.command-failed', text: `command exited with ${code ?? signal}` });
     });
-  }).catch((error: NodeJS.ErrnoException) => `it cannot be started: ${error.code}`);
+  }).catch((error: NodeJS.ErrnoException) => ({ code: 'app.command-failed', text: `cannot start: ${error.code}` }));

@@ -14,10 +14,7 @@ export const appFailures = (app: AppResult): readonly string[] => [
   ...(app.brokenLimits ?? []).map((text) => `${text}.`),
 ];
 
-/**
- * Adds application results to a report. An application that is still failing at the end fails the drill. If its failure
- * is excused (the database was down, or the drill was stopped), the drill is inconclusive instead.
- */
+/** Adds application results. One that is still failing fails the drill, or makes it inconclusive if it is excused. */
 export function withApps(report: DrillReport, apps: readonly AppResult[]): DrillReport {
   if (apps.length === 0) return report;
   const failing = apps.filter(isFailing);
@@ -26,7 +23,9 @@ export function withApps(report: DrillReport, apps: readonly AppResult[]): Drill
   const verdict = report.verdict === 'failed' || failing.some(isAtFault) ? 'failed' : 'inconclusive';
   const reasons = [...failing.filter(isAtFault).map(describeAppResult), report.why];
   const excused = failing.filter((app) => !isAtFault(app)).map(describeAppResult);
-  return { ...report, apps, verdict, why: [...reasons, ...excused].join(' ') };
+  const codes = [...failing.filter(isAtFault).map(() => 'drill.app-down'), ...(report.codes ?? [])];
+  codes.push(...excused.map(() => 'drill.app-inconclusive'));
+  return { ...report, apps, verdict, why: [...reasons, ...excused].join(' '), codes };
 }
 
 const excuses = {
@@ -34,24 +33,18 @@ const excuses = {
   stopped: 'The drill was stopped, so this does not count against the application.',
 } as const;
 
-/** Returns a sentence such as `http://… answered again after 34.2 s, 12.3 s after its databases took writes.` */
+/** Returns a sentence such as `http://… recovered after 34.2 s, 12.3 s later than its databases.` */
 export function describeAppResult(result: AppResult): string {
   const { app, outageMs, backMs, ownMs, why, failingSinceMs, excused } = result;
   if (isFailing(result)) {
-    const since = `since ${formatDrillDuration(failingSinceMs ?? null)} after the fault`;
-    const notBack = excused === undefined ? 'has not come back' : `fails ${since}`;
-    const state =
-      backMs === null ? notBack : `came back after ${formatDrillDuration(backMs)}, but fails again ${since}`;
+    const when = `${formatDrillDuration(failingSinceMs ?? null)} after the fault`;
+    const down = excused === undefined ? 'did not recover' : `began failing ${when}`;
+    const state = backMs === null ? down : `recovered after ${formatDrillDuration(backMs)}, but failed again ${when}`;
     return `${app} ${state}${why === null ? '' : ` (${why})`}.${excused === undefined ? '' : ` ${excuses[excused]}`}`;
   }
-  if (backMs === 0) return `${app} went on answering (longest gap ${formatDrillDuration(outageMs)}).`;
-  const databaseComparison =
-    ownMs === null
-      ? ''
-      : ownMs < 100
-        ? ', with its databases'
-        : `, ${formatDrillDuration(ownMs)} after its databases took writes`;
-  return `${app} answered again after ${formatDrillDuration(backMs)}${databaseComparison}.`;
+  if (backMs === 0) return `${app} stayed available (longest gap ${formatDrillDuration(outageMs)}).`;
+  const delay = (ownMs ?? 0) < 100 ? 'together with' : `${formatDrillDuration(ownMs)} later than`;
+  return `${app} recovered after ${formatDrillDuration(backMs)}${ownMs === null ? '' : `, ${delay} its databases`}.`;
 }
 
 /** Formats the "back after" table cell. */

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { App } from '../../base/app.ts';
-import type { AppResult } from '../../systems/kit/drills/types.ts';
+import type { AppResult, DrillReason } from '../../systems/kit/drills/types.ts';
 import { median } from '../format-durations.ts';
 import { type CheckApp, checkApp, redactedAppName } from './app.ts';
 
@@ -12,7 +12,7 @@ const commandTimeoutMs = 5_000;
 /** Gaps between successful responses up to this long are normal. A longer gap is an outage. */
 const outageThresholdMs = 1_000;
 
-export type AppCheckSample = { readonly at: number; readonly endedAt: number; readonly why: string | null };
+export type AppCheckSample = { readonly at: number; readonly endedAt: number; readonly failure: DrillReason | null };
 
 /** Health-checks an application repeatedly until stopped. Times are monotonic ms. */
 export function probeApp(app: App, check: CheckApp = checkApp) {
@@ -22,8 +22,8 @@ export function probeApp(app: App, check: CheckApp = checkApp) {
   const isCommand = 'command' in app;
   const checkOnce = async (): Promise<void> => {
     const at = performance.now();
-    const why = await check(app, isCommand ? commandTimeoutMs : requestTimeoutMs);
-    if (!signal.aborted) answers.push({ at, endedAt: performance.now(), why });
+    const failure = await check(app, isCommand ? commandTimeoutMs : requestTimeoutMs);
+    if (!signal.aborted) answers.push({ at, endedAt: performance.now(), failure });
   };
   const checkLoop = async (): Promise<void> => {
     while (!signal.aborted) {
@@ -38,7 +38,7 @@ export function probeApp(app: App, check: CheckApp = checkApp) {
     isFound: 'found' in app,
     answers: (): readonly AppCheckSample[] => answers,
     /** Returns the failure reason of the latest check, or null if it succeeded. */
-    trouble: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers)?.why ?? null)),
+    trouble: (): string | null => (answers.length === 0 ? 'no answer yet' : (latest(answers).failure?.text ?? null)),
     stop: () => stopping.abort(),
   };
 }
@@ -55,11 +55,7 @@ export async function waitForAppRecovery(probes: readonly AppProbe[], signal: Ab
   }
 }
 
-const latest = (answers: readonly AppCheckSample[]): AppCheckSample | undefined =>
-  answers.reduce<AppCheckSample | undefined>(
-    (last, one) => (last === undefined || one.at >= last.at ? one : last),
-    undefined,
-  );
+const latest = (samples: readonly AppCheckSample[]) => samples.reduce((last, one) => (one.at >= last.at ? one : last));
 
 /** Monotonic ms. */
 export type Interval = { readonly start: number; readonly end: number };
@@ -80,7 +76,8 @@ type DrillTimes = {
 export function measureApp({ name, answers }: Pick<AppProbe, 'name' | 'answers'>, times: DrillTimes): AppResult {
   const { injectedAt, writableAt, databaseOutages = [], isStopped = false } = times;
   const all = answers().toSorted((a, b) => a.endedAt - b.endedAt);
-  const good = all.filter(({ why }) => why === null);
+  const good = all.filter(({ failure }) => failure === null);
+  const lastFailure = all.findLast(({ failure }) => failure !== null)?.failure;
   const gaps = good.flatMap(({ endedAt: end }, index): Interval[] => {
     const start = good[index - 1]?.endedAt;
     return start === undefined || end < injectedAt ? [] : [{ start, end }];
@@ -106,7 +103,8 @@ export function measureApp({ name, answers }: Pick<AppProbe, 'name' | 'answers'>
     outageMs: hasMetrics && gaps.length > 0 ? Math.round(longest(gaps.map(lengthOf))) : null,
     backMs: hasMetrics ? Math.round((last?.end ?? injectedAt) - injectedAt) : null,
     ownMs: last === undefined || writableAt === null ? null : Math.round(ownMs(last, writableAt)),
-    why: all.findLast(({ why }) => why !== null)?.why ?? null,
+    why: lastFailure?.text ?? null,
+    ...(lastFailure ? { code: lastFailure.code } : {}),
     ...(isFailing ? { failingSinceMs: Math.max(0, Math.round(tail.start - injectedAt)) } : {}),
     ...(isFailing && excused !== null ? { excused } : {}),
   };

@@ -34,13 +34,13 @@ export async function withRemedies(report: DrillReport): Promise<DrillReport> {
     const symptoms = {
       stranded: systemStranded.length > 0 || failing.length > 0,
       late: late.length > 0 || systemStranded.some(({ writes }) => writes === undefined),
-      hangs: late.some(({ why }) => /^(no answer|not done) within/.test(why ?? '')),
+      hangs: late.some(({ code }) => code === 'app.timeout'),
     };
     const runtimes = systemStranded.map(({ client }) => runtimeOf(client));
     // Only an application's URL is known, so a slow one that is not a stranded client may use any runtime.
     if (late.length > systemStranded.length) runtimes.push('unknown');
-    return ((await clients?.())?.cures ?? []).flatMap(({ runtimes: meant, ...remedy }) =>
-      symptoms[remedy.of] && (meant?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [remedy] : [],
+    return ((await clients?.())?.cures ?? []).flatMap(({ runtimes: affected, ...remedy }) =>
+      symptoms[remedy.of] && (affected?.some((runtime) => runtimes.includes(runtime)) ?? true) ? [remedy] : [],
     );
   });
   const cures = (await Promise.all(each)).flat();

@@ -38,10 +38,10 @@ export async function withStrandedClients(
   if (after === null || moved.length === 0) return report;
   try {
     const reconnectDelay = signal.aborted ? null : sleep(reconnectMs);
-    const holding = createStrandedClientFinder();
+    const finder = createStrandedClientFinder();
     const context = { engine, snapshot: after.snapshot, details: await engine.list(), access: await survey() };
     await reconnectDelay;
-    const locate = () => holding.locate(moved, context);
+    const locate = () => finder.locate(moved, context);
     // Rapid sampling is cheap only on a local engine, and worth the wait only if an application is still failing.
     const isWorthBurst = engine.local && report.apps?.some(isFailing) === true;
     const [lasting, brief] = await Promise.all([
@@ -50,10 +50,10 @@ export async function withStrandedClients(
     ]);
     const strandedClients = [...new Map([...brief, ...lasting].map((one) => [strandedKey(one), one])).values()];
     if (strandedClients.length === 0) return report;
-    const stranded = await holding.withWrites(strandedClients, context);
+    const stranded = await finder.withWrites(strandedClients, context);
     return { ...report, stranded, why: `${report.why} ${describeStrandedClients(stranded).join('. ')}.` };
   } catch (error) {
-    note('paws-top', `whom clients are connected to is not known: ${toProblem(error).message}`);
+    note('paws-top', `cannot check for stranded clients: ${toProblem(error).message}`);
     return report;
   }
 }

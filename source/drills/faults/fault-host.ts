@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
 import { StackError } from '../../base/errors.ts';
-import { nettoolsImage } from '../../engine/nettools.ts';
 import type { Engine } from '../../engine/types.ts';
 import { clearHostScript, effectTime, hostCutScript } from '../../systems/kit/drills/network-rules.ts';
 import type { DrillTarget, Fault, Undo } from '../../systems/kit/drills/types.ts';
+import { runSidecarScript } from './fault-network.ts';
 import type { FaultContext, PreparedFault } from './faults.ts';
 
 /** Returns the host that a fault partitions as a whole, or null if the fault targets a member. */
@@ -18,25 +18,24 @@ export async function prepareHostPartition(
 ): Promise<PreparedFault> {
   const all = (await engine.hosts?.all()) ?? [];
   const hostEngine = engine.hosts?.of(target.containerId);
-  if (hostEngine == null || hostEngine.rootless === true) {
-    throw new StackError('precondition', `the firewall of ${name} can only be changed by an engine that runs as root`);
-  }
+  if (hostEngine == null || hostEngine.rootless === true)
+    throw new StackError(
+      'precondition.rootless',
+      `changing the firewall of ${name} requires an engine that runs as root`,
+    );
   const others = all.filter(({ address }) => address !== hostEngine.address);
   const addresses = others.flatMap(({ machine }) => {
     const known = machine.addresses.filter((one) => isIP(one) !== 0 && !hostEngine.machine.addresses.includes(one));
     if (known.length > 0) return known;
-    throw new StackError('precondition', `no address of ${machine.name} is known: name it as ssh:// or tcp://HOST`);
+    const message = `the IP address of ${machine.name} is unknown; specify the host as ssh://HOST or tcp://HOST`;
+    throw new StackError('precondition.unknown-host-address', message);
   });
   if (!hostEngine.local && hostEngine.machine.door === null) {
-    throw new StackError(
-      'precondition',
-      `the way from here to ${name} is not known and might be cut too: name it as ssh://`,
-    );
+    const message = `the partition might cut paws-top's own connection to ${name}; specify the host as ssh://HOST`;
+    throw new StackError('precondition.unknown-host-port', message);
   }
-  const script = hostCutScript(
-    addresses,
-    all.flatMap(({ machine }) => machine.door ?? []),
-  );
+  const enginePorts = all.flatMap(({ machine }) => machine.door ?? []);
+  const script = hostCutScript(addresses, enginePorts);
   return {
     undo: [{ op: 'clear-host', engine: hostEngine.address, name }],
     inject: async () => ({ at: effectTime(await runOnHost(hostEngine, name, script, project)) ?? Date.now() }),
@@ -49,18 +48,14 @@ export async function clearHostPartition(
   { engine, project }: Pick<FaultContext, 'engine' | 'project'>,
 ): Promise<string | null> {
   const hostEngine = await engine.hosts?.at(address);
-  if (hostEngine == null) throw new StackError('no-engine', `${address} is not among the hosts`);
-  return /^cleared$/m.test(await runOnHost(hostEngine, name, clearHostScript, project))
-    ? `${name}: firewall rules removed`
-    : null;
+  if (hostEngine == null) throw new StackError('no-engine.unknown-host', `${address} is not a host of this stack`);
+  const output = await runOnHost(hostEngine, name, clearHostScript, project);
+  return /^cleared$/m.test(output) ? `${name}: firewall rules removed` : null;
 }
 
 async function runOnHost({ control }: Engine, name: string, script: string, project: string): Promise<string> {
-  const { exitCode, output } = await control.runBeside('host', {
-    image: nettoolsImage,
-    argv: ['sh', '-c', script],
-    project,
-  });
+  const { exitCode, output } = await runSidecarScript(control, 'host', script, project);
   if (exitCode === 0) return output;
-  throw new StackError('rejected', `the firewall of ${name} could not be changed: ${output.trim().split('\n').at(-1)}`);
+  const detail = output.trim().split('\n').at(-1);
+  throw new StackError('rejected.network-fault', `cannot change the firewall of ${name}: ${detail}`);
 }

@@ -16,14 +16,10 @@ import type { DrillTarget, Fault } from '../../systems/kit/drills/types.ts';
 /** A fault that is injected in a member's network namespace, and therefore needs the helper image. */
 export type NetworkFault = Extract<Fault, { kind: 'partition' | 'delay' | 'loss' | 'rate' }>;
 
-export function changesNetwork(fault: Fault): fault is NetworkFault {
-  return fault.kind === 'partition' || fault.kind === 'delay' || fault.kind === 'loss' || fault.kind === 'rate';
-}
+export const changesNetwork = (fault: Fault): fault is NetworkFault =>
+  ['partition', 'delay', 'loss', 'rate'].includes(fault.kind);
 
-/**
- * Returns the fault's script. `all` lists every container. Throws `precondition` if there are no peers to partition
- * from, or if the member has no network of its own: rules in the host's namespace would affect the whole host.
- */
+/** Returns the fault's script. Rejects a member without its own network, as the rules would affect the whole host. */
 export function networkScript(
   fault: NetworkFault,
   target: DrillTarget,
@@ -32,7 +28,7 @@ export function networkScript(
 ): string {
   const targetNetworks = all.find(({ container }) => container.id === target.containerId)?.networks ?? [];
   if (targetNetworks.length === 0 || targetNetworks.some(({ name }) => name === 'host' || name === 'none')) {
-    throw new StackError('precondition', `${target.name} has no network of its own`);
+    throw new StackError('precondition.no-own-network', `${target.name} has no network of its own`);
   }
   if (fault.kind === 'delay') return delayScript(fault.ms, fault.jitterMs);
   if (fault.kind === 'loss') return lossScript(fault.percent);
@@ -45,7 +41,8 @@ export function networkScript(
     ),
   );
   const distinct = [...new Map(peerAddresses.map((peer) => [peer.address, peer])).values()];
-  if (distinct.length === 0) throw new StackError('precondition', `there is nobody to cut ${target.name} from`);
+  if (distinct.length === 0)
+    throw new StackError('precondition.no-peers', `${target.name} has no peers to be partitioned from`);
   return cutScript(distinct);
 }
 
@@ -64,40 +61,27 @@ export async function injectNetwork(
   const { exitCode, output } = await runSidecarScript(control, target.containerId, script, project);
   const at = effectTime(output);
   if (exitCode === 0 && at !== null) return at;
-  if (/qdisc kind is unknown/i.test(output)) {
-    throw new StackError('precondition', `the engine's kernel cannot delay packets: it has no sch_netem`);
-  }
+  if (/qdisc kind is unknown/i.test(output))
+    throw new StackError('precondition.no-netem', `the engine's kernel cannot delay packets: it has no sch_netem`);
   const why = output.trim().split('\n').at(-1) || `exit code ${exitCode}`;
-  throw new StackError('rejected', `the network of ${target.name} could not be changed: ${why}`);
+  throw new StackError('rejected.network-fault', `cannot change the network of ${target.name}: ${why}`);
 }
 
 /** Removes the rules of network faults. Returns whether there were any. */
 export async function clearNetwork(control: ContainerControl, containerId: string, project: string): Promise<boolean> {
   const { exitCode, output } = await runSidecarScript(control, containerId, clearScript, project);
-  if (exitCode !== 0) {
-    const why =
-      output
-        .replaceAll(/^cleared$/gm, '')
-        .trim()
-        .replaceAll(/\s*\n\s*/g, '; ') || `exit code ${exitCode}`;
-    throw new StackError('rejected', `firewall rules could not be removed: ${why}`);
-  }
-  return /^cleared$/m.test(output);
+  if (exitCode === 0) return /^cleared$/m.test(output);
+  const errors = output.replaceAll(/^cleared$/gm, '').trim();
+  const detail = errors.replaceAll(/\s*\n\s*/g, '; ') || `exit code ${exitCode}`;
+  throw new StackError('rejected.network-undo', `cannot remove the firewall rules: ${detail}`);
 }
 
-/**
- * Checks whether the engine's kernel can delay packets (netem), by a harmless test in a running container's namespace.
- * Returns false if the container has no network of its own. Needs the helper image.
- */
-export async function hasNetem(
-  control: ContainerControl,
-  runningContainerId: string,
-  project: string,
-): Promise<boolean> {
-  if ((await control.networksOf(runningContainerId)).length === 0) return false; // it may use the host's network
-  return (await runSidecarScript(control, runningContainerId, netemScript, project)).exitCode === 0;
+/** Tests harmlessly, in a running container's namespace, whether the kernel can delay packets. Needs the helper image. */
+export async function hasNetem(control: ContainerControl, containerId: string, project: string): Promise<boolean> {
+  if ((await control.networksOf(containerId)).length === 0) return false; // it may use the host's network
+  return (await runSidecarScript(control, containerId, netemScript, project)).exitCode === 0;
 }
 
-function runSidecarScript(control: ContainerControl, containerId: string, script: string, project: string) {
-  return control.runBeside(containerId, { image: nettoolsImage, argv: ['sh', '-c', script], project });
-}
+/** Runs a shell script from the helper image in the network namespace of a container, or of `host`. */
+export const runSidecarScript = (control: ContainerControl, containerId: string, script: string, project: string) =>
+  control.runBeside(containerId, { image: nettoolsImage, argv: ['sh', '-c', script], project });

@@ -1,5 +1,5 @@
 import { StackError } from '../../base/errors.ts';
-import type { Access, Engine, NetworkSettings } from '../../engine/types.ts';
+import type { Access, Engine } from '../../engine/types.ts';
 import type { DrillTarget, Fault, Undo } from '../../systems/kit/drills/types.ts';
 import { partitionedHostOf, prepareHostPartition } from './fault-host.ts';
 import { changesNetwork, injectNetwork, networkScript } from './fault-network.ts';
@@ -29,10 +29,7 @@ export type PreparedFault = {
   inject(): Promise<{ readonly at: number }>;
 };
 
-/**
- * Collects what is needed to inject and undo a fault, without changing anything. Throws StackError `precondition` if
- * the fault is not possible now: the container is not running, has no network of its own, or has no peers.
- */
+/** Prepares a fault and its undo without changing anything. @throws StackError `precondition` if it is impossible now */
 export async function prepareFault(fault: Fault, target: DrillTarget, context: FaultContext): Promise<PreparedFault> {
   const { engine } = context;
   const { control } = engine;
@@ -41,9 +38,11 @@ export async function prepareFault(fault: Fault, target: DrillTarget, context: F
   if (request !== undefined) {
     return { undo: (await request.undo?.(target)) ?? [], inject: () => timed(() => request.run(target)) };
   }
-  await requireRunning(engine, target);
+  const state = (await engine.inspect(container))?.container.state ?? 'missing';
+  if (state !== 'running')
+    throw new StackError('precondition.container-not-running', `${name} is not running (${state})`);
   const refusal = engine.swarm?.refusal(container, fault.kind);
-  if (refusal != null) throw new StackError('precondition', refusal);
+  if (refusal != null) throw new StackError('precondition.swarm-unsupported', refusal);
   const host = partitionedHostOf(fault);
   if (host !== null) return prepareHostPartition(host, target, context);
   if (changesNetwork(fault)) {
@@ -65,14 +64,16 @@ export async function prepareFault(fault: Fault, target: DrillTarget, context: F
     case 'pause':
       return { undo: [{ op: 'unpause', container, name }], inject: () => timed(() => control.pause(container)) };
     case 'isolate': {
-      const networks = await networksToLeave(engine, target);
+      const networks = await control.networksOf(container);
+      if (networks.length === 0)
+        throw new StackError('precondition.no-own-network', `${name} has no network to be disconnected from`);
       const leave = async () => {
         for (const { network } of networks) await control.disconnect(container, network);
       };
       return { undo: [{ op: 'connect', container, name, networks }], inject: () => timed(leave) };
     }
     default:
-      throw new StackError('precondition', `nobody here knows how to ${fault.kind}`);
+      throw new StackError('precondition.unknown-fault', `unknown fault "${fault.kind}"`);
   }
 }
 
@@ -85,17 +86,3 @@ async function timed(run: () => Promise<unknown>): Promise<{ at: number }> {
 /** An action may return a more accurate time of its own. */
 const hasTimestamp = (result: unknown): result is { readonly at: number } =>
   typeof result === 'object' && result !== null && 'at' in result && typeof result.at === 'number';
-
-async function requireRunning(engine: Engine, { name, containerId }: DrillTarget): Promise<void> {
-  const state = (await engine.inspect(containerId))?.container.state ?? 'missing';
-  if (state !== 'running') throw new StackError('precondition', `${name} does not run (${state})`);
-}
-
-async function networksToLeave(
-  engine: Engine,
-  { name, containerId }: DrillTarget,
-): Promise<readonly NetworkSettings[]> {
-  const networks = await engine.control.networksOf(containerId);
-  if (networks.length === 0) throw new StackError('precondition', `${name} has no network that it could be taken off`);
-  return networks;
-}

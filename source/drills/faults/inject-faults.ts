@@ -62,13 +62,8 @@ export async function injectFaults(options: {
     const prepared: PlannedInjection[] = [];
     for (const { fault, target, afterMs } of distinct) {
       const ready = await prepareFault(fault, target, faultContext);
-      prepared.push({
-        ...ready,
-        fault,
-        target,
-        afterMs,
-        what: `${faultName(fault)}: ${partitionedHostOf(fault) ?? target.name}`,
-      });
+      const what = `${faultName(fault)}: ${partitionedHostOf(fault) ?? target.name}`;
+      prepared.push({ ...ready, fault, target, afterMs, what });
     }
     // Journal immediate faults before injecting any, and delayed ones when due, since healing waits on recent entries.
     for (const one of prepared) if (one.afterMs === 0) await note(one);
@@ -134,27 +129,21 @@ async function inject(
     return { at: requestedAt, done };
   }
   // A graceful stop can take arbitrarily long, but the engine emits an event as soon as it begins.
-  const eventAt = await Promise.race([waitForFaultEvent(injections, fault, target, since), done.then(never, fail)]);
+  const names = eventNames[fault.kind];
+  const event = names === undefined ? null : injections.timeOf(target.containerId, names, since, eventWaitMs);
+  const eventAt = await Promise.race([event, done.then(never)]);
   const usesEngineClock = eventAt !== null || changesNetwork(fault) || request?.dated === 'engine';
   const at = toMonotonicMs(eventAt ?? (await done).at, usesEngineClock ? injections.skewMs() : 0);
   note(eventAt === null ? 'paws-top' : 'docker', what, at);
   return { at, done };
 }
 const never = (): Promise<never> => new Promise(() => {});
-const fail = (error: unknown): never => {
-  throw error;
-};
 
 /** Keeps writing to the old primary, whatever role it reports, if the fault may leave it unaware of the failover. */
-function keepWritingToOldPrimary(
-  ledgers: readonly Ledger[],
-  fault: Fault,
-  target: DrillTarget,
-  { report }: StackState,
-): void {
+function keepWritingToOldPrimary(ledgers: readonly Ledger[], fault: Fault, target: DrillTarget, state: StackState) {
   if (!leavesOldPrimary(fault)) return;
   const ledger = ledgers.find(({ system }) => system === target.system);
-  if (ledger !== undefined && leaderOf(report, ledger.system) === target.name) ledger.insist(target.name);
+  if (ledger !== undefined && leaderOf(state.report, ledger.system) === target.name) ledger.insist(target.name);
 }
 
 /** The engine events emitted for each fault that the engine itself performs. Other faults have no entry. */
@@ -166,12 +155,3 @@ const eventNames: Partial<Record<Fault['kind'], readonly string[]>> = {
   isolate: ['network-disconnect'],
 };
 const eventWaitMs = 3_000;
-async function waitForFaultEvent(
-  injections: InjectionWatch,
-  { kind }: Fault,
-  { containerId }: DrillTarget,
-  since: number,
-): Promise<number | null> {
-  const names = eventNames[kind];
-  return names === undefined ? null : injections.timeOf(containerId, names, since, eventWaitMs);
-}

@@ -48,9 +48,9 @@ const withoutUndefined = (record: object): object =>
 
 const systemLimits = z
   .strictObject({
-    outage: duration.optional().describe('Longest allowed gap between acknowledged writes.'),
+    outage: duration.optional().describe('Maximum downtime (RTO): the gap between acknowledged writes.'),
     writable: duration.optional().describe('Longest allowed time until writes are accepted again.'),
-    lost: between(0, 1_000_000).optional().describe('Maximum number of acknowledged writes that may be lost.'),
+    lost: between(0, 1_000_000).optional().describe('Maximum data loss (RPO), in acknowledged writes.'),
   })
   .transform(({ outage, writable, lost }) => withoutUndefined({ outageMs: outage, writableMs: writable, lost }));
 const appLimits = z
@@ -97,7 +97,7 @@ const breakOptions = {
     .optional()
     .describe('How long the fault stays in place.'),
   expect,
-  'beyond-tolerance': z.boolean().optional().describe('Allow breaking more members than the system can lose.'),
+  'beyond-tolerance': z.boolean().optional().describe('Allow faults in more members than the system can lose.'),
 };
 
 const conditions: readonly WaitCondition[] = [

@@ -1,16 +1,7 @@
-import type { FaultLog, TrackedFault } from './fault-log.ts';
-import { describeInitiator } from './fault-log.ts';
+import { describeInitiator, type FaultLog, type TrackedFault } from './fault-log.ts';
 
 /** The container events caused by a fault, and those caused by undoing one. */
-const faultEvents: ReadonlySet<string> = new Set([
-  'kill',
-  'die',
-  'stop',
-  'oom',
-  'pause',
-  'restart',
-  'network-disconnect',
-]);
+const faultEvents = new Set(['kill', 'die', 'stop', 'oom', 'pause', 'restart', 'network-disconnect']);
 const undoEvents: ReadonlySet<string> = new Set(['start', 'unpause', 'network-connect']);
 
 /** Tolerance for an engine clock that is slightly behind ours, in ms. */

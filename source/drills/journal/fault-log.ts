@@ -23,14 +23,14 @@ const retentionMs = 60_000;
 export function openFaultLog(env: NodeJS.ProcessEnv, project: () => string, now: () => number = Date.now) {
   const tracked = new Map<string, TrackedFault>();
   let polledAt = 0;
-  let of = '';
+  let trackedProject = '';
 
   return {
     /** Returns the active entries and those that ended in the last minute, oldest first. */
     look(): readonly TrackedFault[] {
       const name = project();
-      if (name !== of) tracked.clear();
-      of = name;
+      if (name !== trackedProject) tracked.clear();
+      trackedProject = name;
       if (name === '') return [];
       const folder = join(stateDir(env, name), 'faults');
       const files = new Set(readDirOrEmpty(folder).filter((file) => file.endsWith('.json')));

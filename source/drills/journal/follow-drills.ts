@@ -1,7 +1,8 @@
 import type { EventInput } from '../../base/events.ts';
 import { sanitizeLine } from '../../base/format.ts';
 import type { SystemName } from '../../base/topology.ts';
-import type { DrillReport, DrillVerdict, JournalEntry } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, JournalEntry } from '../../systems/kit/drills/types.ts';
+import { describeLostWrites } from '../format-durations.ts';
 import { readReportsSince } from '../report/history.ts';
 import { describeInitiator, type FaultLog } from './fault-log.ts';
 
@@ -19,7 +20,6 @@ export function followDrills(options: {
   readonly project: () => string;
   readonly log: FaultLog;
   readonly tell: (event: EventInput) => void;
-  /** Returns the system that a member belongs to. */
   readonly systemOf: (member: string) => SystemName | null;
   readonly everyMs?: number;
 }): { close(): void } {
@@ -67,64 +67,53 @@ export const engineReportedFaults: ReadonlySet<string> = new Set(['kill', 'stop'
 const isOwn = ({ owner }: JournalEntry): boolean => owner.pid === process.pid;
 
 /** Marks the end of an action, so later events are not attributed to it. Only its own process knows the result. */
-const actionEndedEvent = ({ what }: JournalEntry, at: number): EventInput => ({
-  at,
-  source: 'paws-top',
-  system: null,
-  subject: null,
-  level: 'info',
-  text: `${sanitizeLine(what)} is over`,
-});
+function actionEndedEvent({ what }: JournalEntry, at: number): EventInput {
+  const ends = sanitizeLine(what);
+  const text = `${ends} ended`;
+  return { at, source: 'paws-top', system: null, subject: null, level: 'info', code: 'action.ended', text, ends };
+}
 
-/** Returns the timeline events for a new journal entry. */
 function startEventsOf(entry: JournalEntry, systemOf: (member: string) => SystemName | null): EventInput[] {
-  const { drill, createdAt, undo } = entry;
   const what = sanitizeLine(entry.what);
-  const common = { at: createdAt, source: 'paws-top', by: describeInitiator(entry) } as const;
-  if (drill === 'action') {
-    const change = { ...common, subject: null, system: null, mark: 'cause', level: 'warning', text: what } as const;
-    return isOwn(entry) ? [] : [change];
-  }
-  if (undo.every(({ op }) => op === 'clean-ledger')) {
-    return [{ ...common, by: null, subject: null, level: 'info', text: `drill ${sanitizeLine(drill)} begins` }];
+  const common = { at: entry.createdAt, source: 'paws-top', subject: null } as const;
+  const cause = { ...common, by: describeInitiator(entry), mark: 'cause', level: 'warning' } as const;
+  if (entry.drill === 'action')
+    return isOwn(entry) ? [] : [{ ...cause, system: null, code: 'action.started', text: what }];
+  if (entry.undo.every(({ op }) => op === 'clean-ledger')) {
+    const text = `drill ${sanitizeLine(entry.drill)} started`;
+    return [{ ...common, by: null, level: 'info', code: 'drill.started', text }];
   }
   const [fault = '', name = ''] = what.split(': ');
   if (engineReportedFaults.has(fault)) return [];
-  const text = `${fault} of ${name}`;
-  return [{ ...common, subject: name, system: systemOf(name), mark: 'cause', level: 'warning', text }];
+  const text = `${fault} ${fault.includes(' ') ? 'on' : 'of'} ${name}`; // "loss of 5 % on redis1", "partition of redis1"
+  return [{ ...cause, subject: name, system: systemOf(name), code: 'drill.fault-injected', text }];
 }
 
-const levelByVerdict: Readonly<Record<DrillVerdict, EventInput['level']>> = {
-  passed: 'good',
-  failed: 'bad',
-  inconclusive: 'warning',
-  'not-run': 'info',
-};
+const outcomes = {
+  passed: { code: 'drill.passed', level: 'good', verb: 'passed' },
+  failed: { code: 'drill.failed', level: 'bad', verb: 'failed' },
+  inconclusive: { code: 'drill.inconclusive', level: 'warning', verb: 'is inconclusive' },
+  'not-run': { code: 'drill.not-run', level: 'info', verb: 'was not run' },
+} as const;
 
-/** Returns a drill's result event: `drill patroni-leader-kill passed: writable after 20.9 s, redundant after 31.2 s, 0 lost`. */
+/** Returns a drill's result event: `drill cascade passed: writable after 20.9 s, redundant after 31.2 s, no data loss`. */
 export function drillOutcomeEvent({ drill, verdict, why, systems, apps = [], endedAt }: DrillReport): EventInput {
-  const several = systems.length > 1;
   const metrics = systems.map(({ system, phases, writes }) => {
-    const shown = [
-      ...(phases.writableMs === null ? ['not writable again'] : [`writable after ${seconds(phases.writableMs)}`]),
-      ...(phases.redundantMs === null ? ['not redundant'] : [`redundant after ${seconds(phases.redundantMs)}`]),
-      writes.lost === null ? 'losses unknown' : `${writes.lost} lost`,
+    const parts = [
+      phases.writableMs === null ? 'writes did not resume' : `writable after ${seconds(phases.writableMs)}`,
+      phases.redundantMs === null ? 'redundancy not restored' : `redundant after ${seconds(phases.redundantMs)}`,
+      describeLostWrites(writes.lost),
     ];
-    return `${several ? `${system} ` : ''}${shown.join(', ')}`;
+    return `${systems.length > 1 ? `${system} ` : ''}${parts.join(', ')}`;
   });
   const appResults = apps.map(
-    ({ app, backMs }) =>
-      `${sanitizeLine(app)} ${backMs ? `answered again after ${seconds(backMs)}` : 'went on answering'}`,
+    ({ app, backMs }) => `${sanitizeLine(app)} ${backMs ? `recovered after ${seconds(backMs)}` : 'stayed available'}`,
   );
-  const outcome = { passed: 'passed', failed: 'failed', inconclusive: 'is inconclusive', 'not-run': 'was not run' };
-  const text = verdict === 'passed' && metrics.length > 0 ? [...metrics, ...appResults].join(' · ') : sanitizeLine(why);
-  return {
-    at: Date.parse(endedAt),
-    source: 'paws-top',
-    subject: null,
-    level: levelByVerdict[verdict],
-    text: `drill ${sanitizeLine(drill)} ${outcome[verdict]}: ${text}`,
-  };
+  const { code, level, verb } = outcomes[verdict];
+  const detail =
+    verdict === 'passed' && metrics.length > 0 ? [...metrics, ...appResults].join(' · ') : sanitizeLine(why);
+  const text = `drill ${sanitizeLine(drill)} ${verb}: ${detail}`;
+  return { at: Date.parse(endedAt), source: 'paws-top', subject: null, level, code, text };
 }
 
 const seconds = (ms: number): string => `${Math.round(ms / 100) / 10} s`;

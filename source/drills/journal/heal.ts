@@ -81,7 +81,7 @@ export async function healJournals(options: HealOptions): Promise<number> {
   if (failures.size === 0) return done;
   const kinds = [...new Set(failures.values())];
   const noEngine = kinds.every((kind) => kind === 'no-engine' || kind === 'not-permitted');
-  throw new StackError(noEngine ? 'no-engine' : 'rejected', [...failures.keys()].join('\n'));
+  throw new StackError(noEngine ? 'no-engine.heal-failed' : 'rejected.heal-failed', [...failures.keys()].join('\n'));
 }
 
 type HealContext = HealOptions & {
@@ -104,7 +104,7 @@ async function healJournal(options: HealContext): Promise<number> {
     const pending: JournalEntry[] = [];
     for (const entry of waiting) {
       const outcome = await healEntry(entry, options);
-      if (outcome === 'coming') pending.push(entry);
+      if (outcome === 'pending') pending.push(entry);
       if (outcome !== 'undone') continue;
       await journal.remove(entry.id);
       done++;
@@ -117,7 +117,7 @@ async function healJournal(options: HealContext): Promise<number> {
   return done;
 }
 
-async function healEntry(entry: JournalEntry, options: HealContext): Promise<'undone' | 'failed' | 'coming'> {
+async function healEntry(entry: JournalEntry, options: HealContext): Promise<'undone' | 'failed' | 'pending'> {
   const { engines, mend, say, fail } = options;
   let failure: string | null = null;
   let pending = false;
@@ -127,10 +127,10 @@ async function healEntry(entry: JournalEntry, options: HealContext): Promise<'un
       if (description !== null) say(description, entry);
       else pending ||= canOutliveOwner(undo) && (await mayBePending(entry, options));
     } catch (error) {
-      failure = fail(error, `${entry.what} in "${entry.project}" could not be undone`);
+      failure = fail(error, `cannot undo "${entry.what}" in project "${entry.project}"`);
     }
   }
-  if (failure === null) return pending ? 'coming' : 'undone';
+  if (failure === null) return pending ? 'pending' : 'undone';
   await options.journal.noteFailure(entry, failure).catch((error: unknown) => fail(error, null));
   return 'failed';
 }
@@ -171,7 +171,7 @@ async function selectEntries(
 /** True if the entry only cleans up a drill's own ledger writes. */
 export const isLedgerOnlyEntry = ({ undo }: JournalEntry): boolean => undo.every(({ op }) => op === 'clean-ledger');
 
-/** Whether its owner failed to undo it, missed its deadline or has exited; `now` is epoch ms. */
+/** Whether the process that wrote an entry failed to undo it, missed the deadline or has exited; `now` is epoch ms. */
 export async function isLeftBehind(entry: JournalEntry, now: number): Promise<boolean> {
   return entry.failure !== undefined || now >= entry.deadlineAt || !(await isAlive(entry.owner));
 }

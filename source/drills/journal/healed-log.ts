@@ -14,10 +14,7 @@ const logPathOf = (env: NodeJS.ProcessEnv, project: string) => join(stateDir(env
 
 export async function appendHealedRecord(env: NodeJS.ProcessEnv, healed: HealedRecord): Promise<void> {
   const path = logPathOf(env, healed.project);
-  const size = await stat(path).then(
-    (found) => found.size,
-    () => 0,
-  );
+  const { size } = await stat(path).catch(() => ({ size: 0 }));
   if (size >= maxLogBytes) return;
   await mkdir(dirname(path), { recursive: true, mode: 0o700 });
   await appendFile(path, `${JSON.stringify(healed)}\n`, { mode: 0o600 });

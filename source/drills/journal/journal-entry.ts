@@ -1,16 +1,12 @@
 import type { JournalEntry, Undo } from '../../systems/kit/drills/types.ts';
 
-/**
- * Parses a journal entry, or returns a string with the reason it is invalid. Validation is strict, because the content
- * decides what is done to containers.
- */
+/** Parses a journal entry, or returns why it is invalid. Strict, because entries decide what is done to containers. */
 export function parseJournalEntry(text: string): JournalEntry | string {
   const value = parse(text);
-  if (!isObject(value)) return 'it is no entry of the journal';
-  if (typeof value.schema === 'number' && value.schema > 1) {
-    return `a newer paws-top wrote it (schema ${value.schema}); heal with that one`;
-  }
-  return isEntry(value) ? value : 'it is no entry of the journal';
+  if (!isObject(value)) return 'invalid journal entry';
+  if (typeof value.schema === 'number' && value.schema > 1)
+    return `written by a newer paws-top (schema ${value.schema}); run heal with that version`;
+  return isEntry(value) ? value : 'invalid journal entry';
 }
 
 type JsonObject = Readonly<Record<string, unknown>>;

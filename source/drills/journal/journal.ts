@@ -34,7 +34,7 @@ const suffix = '.json';
 export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv; readonly project: string }): Journal {
   const folder = join(stateDir(env, project), 'faults');
   const pathOf = (id: string): string => {
-    if (!/^[\w.-]+$/.test(id)) throw new StackError('internal', `"${id}" is no name for an entry of the journal`);
+    if (!/^[\w.-]+$/.test(id)) throw new StackError('internal', `invalid journal entry id "${id}"`);
     return join(folder, `${id}${suffix}`);
   };
 
@@ -60,10 +60,10 @@ export function openJournal({ env, project }: { readonly env: NodeJS.ProcessEnv;
         const path = join(folder, name);
         const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => error);
         if (text instanceof Error && text.code === 'ENOENT') continue; // just undone by another process
-        const found = text instanceof Error ? `it cannot be read (${text.message})` : parseJournalEntry(text);
+        const found = text instanceof Error ? `cannot read the file (${text.message})` : parseJournalEntry(text);
         if (typeof found === 'string') unreadable.push(`${path}: ${found}`);
         else if (found.id !== basename(name, suffix) || found.project !== project) {
-          unreadable.push(`${path}: it tells of another entry, "${found.id}" of project "${found.project}"`);
+          unreadable.push(`${path}: the file contains a different entry ("${found.id}" of project "${found.project}")`);
         } else entries.push(found);
       }
       entries.sort((a, b) => a.createdAt - b.createdAt || (a.id < b.id ? -1 : 1));
@@ -97,8 +97,8 @@ async function listEntryFiles(folder: string): Promise<readonly string[]> {
   try {
     // Partly written files have a different suffix.
     return (await readdir(folder)).filter((name) => name.endsWith(suffix)).sort();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw new StackError('precondition', `the fault journal in ${folder} cannot be read`, { cause: error });
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw new StackError('precondition.journal-unreadable', `cannot read the fault journal in ${folder}`, { cause });
   }
 }

@@ -16,7 +16,7 @@ export function journalLedgerCleanup(
 ): Promise<string> {
   const undo = ledgers.map(({ system, database }) => ({
     op: 'clean-ledger' as const,
-    name: `ledger of ${system}`,
+    name: `${system} test writes`,
     system: backendSystemOf(system), // the system that stores the writes, not the proxy in front of it
     run: ledgerRunIdOf(system, run),
     ...(database === undefined ? {} : { database }),
@@ -31,15 +31,10 @@ export async function cleanLedgers(
   recorder: DrillRecorder,
 ): Promise<void> {
   try {
-    await Promise.all(
-      ledgers.map(async (ledger) => {
-        await ledger.stop();
-        await ledger.clean();
-      }),
-    );
+    await Promise.all(ledgers.map((ledger) => ledger.stop().then(() => ledger.clean())));
     await safety.forget(entry);
   } catch (error) {
     // The entry stays in the journal, so the next heal retries the cleanup.
-    recorder.note('paws-top', `the test writes could not be removed: ${toProblem(error).message}`);
+    recorder.note('paws-top', `cannot remove the test writes: ${toProblem(error).message}`);
   }
 }

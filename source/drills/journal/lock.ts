@@ -48,10 +48,7 @@ export async function lockHolderOf(folder: string): Promise<Owner | null> {
   return (await listLiveClaims(folder))[0]?.owner ?? null;
 }
 
-/**
- * Runs `work` while holding the lock.
- * @throws StackError `precondition` if a live process holds the lock for all of `waitMs`
- */
+/** Runs `work` under the lock. @throws StackError `precondition.busy` if another process holds it for all of `waitMs` */
 export async function withLock<T>(
   folder: string,
   work: () => Promise<T>,
@@ -61,9 +58,8 @@ export async function withLock<T>(
   for (;;) {
     const lock = await tryLock(folder);
     if ('release' in lock) return work().finally(lock.release);
-    if (performance.now() >= deadline) {
-      throw new StackError('precondition', `process ${lock.heldBy.pid} is ${what} already; wait until it is done`);
-    }
+    if (performance.now() >= deadline)
+      throw new StackError('precondition.busy', `process ${lock.heldBy.pid} is already ${what}; wait for it to finish`);
     await sleep(pollIntervalMs * (1 + Math.random()));
   }
 }

@@ -9,7 +9,7 @@ export type Owner = JournalEntry['owner'];
 
 export async function thisProcess(): Promise<Owner> {
   const owner = await ownerOf(process.pid);
-  if (owner === null) throw new StackError('internal', 'when this process started cannot be found out');
+  if (owner === null) throw new StackError('internal', 'cannot determine the start time of this process');
   return owner;
 }
 
@@ -39,10 +39,8 @@ async function readStartTime(pid: number): Promise<string | null> {
   const [, state = '', started = ''] = /^\s*(\S+)\s+(.*?)\s*$/.exec(listed.stdout) ?? [];
   // For a process that does not exist, ps exits 1 without a message.
   if (started === '' && (listed.exitCode !== 1 || listed.stderr.trim() !== '')) {
-    throw new StackError(
-      'precondition',
-      `cannot check whether process ${pid} is running: ps failed: ${listed.stderr.trim()}`,
-    );
+    const message = `cannot check whether process ${pid} is running: ps failed: ${listed.stderr.trim()}`;
+    throw new StackError('precondition.process-check-failed', message);
   }
   return started === '' || state.startsWith('Z') ? null : started;
 }
@@ -58,7 +56,9 @@ function readStartTimeFromProc(pid: number): string | null {
     // ESRCH means it exited during the read. Other errors, such as EMFILE, prove nothing about the process.
     const { code, path = '' } = cause as NodeJS.ErrnoException;
     if (code === 'ESRCH' || (code === 'ENOENT' && path.startsWith(`/proc/${pid}/`))) return null;
-    throw new StackError('precondition', `cannot check whether process ${pid} is running`, { cause });
+    throw new StackError('precondition.process-check-failed', `cannot check whether process ${pid} is running`, {
+      cause,
+    });
   }
 }
 

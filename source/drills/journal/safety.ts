@@ -15,9 +15,8 @@ export type DrillSafetyNet = {
   /** Like `note`, but for the ledgers' test data. The entry stays until `forget`. */
   readonly noteLedgers: (undo: JournalEntry['undo'], forMs: number) => Promise<string>;
   /**
-   * Undoes and logs every fault journaled so far. Returns false if another process had already undone one. With
-   * `unanswered` (the engine did not confirm an injection), waits for the fault first. @throws StackError if an undo
-   * fails
+   * Undoes every fault journaled so far; false if another process had already undone one. With `unanswered` (the
+   * engine did not confirm an injection), waits for the fault first. @throws StackError if an undo fails
    */
   readonly heal: (how?: { readonly unanswered?: boolean }) => Promise<boolean>;
   /** Removes the ledgers' entry after they have been cleaned up. */
@@ -49,19 +48,8 @@ export async function startSafetyNet(options: {
   const nextId = () => `${run}-${++written}`;
   async function write(id: string, what: string, undo: JournalEntry['undo'], forMs: number): Promise<string> {
     const now = Date.now();
-    await journal.write({
-      schema: 1,
-      id,
-      project: ground.project,
-      host: ground.host,
-      engine: engine.address,
-      drill: plan.drill.id,
-      what,
-      createdAt: now,
-      deadlineAt: now + forMs,
-      undo,
-      owner,
-    });
+    const origin = { project: ground.project, host: ground.host, engine: engine.address, drill: plan.drill.id };
+    await journal.write({ schema: 1, id, ...origin, what, createdAt: now, deadlineAt: now + forMs, undo, owner });
     // Restart the watchdog if it has died, for example from an OOM kill.
     if (watchdog === null || !(await isAlive(watchdog))) watchdog = await start();
     return id;
@@ -73,12 +61,12 @@ export async function startSafetyNet(options: {
       faults.add(id); // first, in case the write fails halfway
       return write(id, what, undo, forMs);
     },
-    noteLedgers: (undo, forMs) => write(nextId(), 'rows and keys of the ledgers', undo, forMs),
+    noteLedgers: (undo, forMs) => write(nextId(), 'test writes', undo, forMs),
     async heal({ unanswered = false } = {}) {
       isUnanswered ||= unanswered; // also applies to retries
       const { entries, unreadable } = await journal.list();
       const broken = [...faults].find((id) => unreadable.some((message) => message.includes(`${id}.json`)));
-      if (broken !== undefined) throw new StackError('precondition', unreadable.join('; '));
+      if (broken !== undefined) throw new StackError('precondition.journal-unreadable', unreadable.join('; '));
       const presentIds = new Set(entries.map(({ id }) => id));
       const isIntact = [...faults].every((id) => presentIds.has(id));
       await healJournals({

@@ -12,18 +12,17 @@ export function createUndoHandler(survey: (project: string) => Promise<readonly 
       settle: async (undo) => {
         const { systemByName } = await import('../../systems/systems.ts');
         const access = await survey(project);
-        if (access.length === 0 && (await isRemoved(engine, project))) {
-          return `${undo.name} given up, since the stack is gone`;
-        }
+        if (access.length === 0 && (await isRemoved(engine, project))) return describeSkipped(undo.name);
         if (undo.op === 'system') {
           const load = systemByName(undo.system)?.undo?.[undo.action];
           if (load === undefined) {
-            throw new StackError('precondition', `unknown undo step "${undo.action}": run heal with a newer paws-top`);
+            const message = `unknown undo step "${undo.action}"; run heal with a newer paws-top`;
+            throw new StackError('precondition.unknown-undo', message);
           }
           return (await load())(undo, { engine, access });
         }
         const settle = systemByName(undo.op.replace('-settle', ''))?.settle;
-        if (settle === undefined) throw new StackError('internal', `nobody here knows how to do ${undo.op}`);
+        if (settle === undefined) throw new StackError('internal', `unknown undo step "${undo.op}"`);
         const done = await settle(undo as never, access);
         // A missing member only counts as gone if every host responds.
         const members = undo.op === 'redis-settle' ? undo.priorities.map(({ member }) => member) : [];
@@ -33,13 +32,15 @@ export function createUndoHandler(survey: (project: string) => Promise<readonly 
       cleanLedger: async ({ system, run, name, database }) => {
         const access = await survey(project);
         // Leftover ledger data is harmless, and keeping the entry would make every later command report it.
-        if (access.length === 0) return `${name} given up, since the stack is gone`;
+        if (access.length === 0) return describeSkipped(name);
         const { cleanLedger } = await import('../ledgers.ts');
         await cleanLedger(system, run, access, database);
         return `${name} removed`;
       },
     });
 }
+
+const describeSkipped = (name: string): string => `${name}: skipped, because the stack no longer exists`;
 
 /** Whether a project has neither containers nor volumes left. @throws StackError if a host does not respond */
 async function isRemoved(engine: Engine, project: string): Promise<boolean> {

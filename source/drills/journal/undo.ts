@@ -10,6 +10,7 @@ import { clearHostPartition } from '../faults/fault-host.ts';
 import { clearNetwork } from '../faults/fault-network.ts';
 
 type UndoOf<Op extends Undo['op']> = Extract<Undo, { op: Op }>;
+type ContainerStep = UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>;
 
 export type UndoContext = {
   readonly engine: Engine;
@@ -19,10 +20,7 @@ export type UndoContext = {
   readonly cleanLedger: (undo: UndoOf<'clean-ledger'>) => Promise<string | null>;
 };
 
-/**
- * Applies one undo step. Resolves with a description, or null if the state was already correct or the container is
- * gone. Throws StackError on failure; the step can be retried.
- */
+/** Applies one undo step and describes it; null if there was nothing to do. @throws StackError, and can be retried */
 export async function applyUndo(undo: Undo, context: UndoContext): Promise<string | null> {
   if (isSystemUndoStep(undo)) return context.settle(undo);
   if (undo.op === 'clear-host') return clearHostPartition(undo, context);
@@ -34,10 +32,8 @@ export async function applyUndo(undo: Undo, context: UndoContext): Promise<strin
   return done;
 }
 
-const stateOf = async (
-  { container }: { readonly container: string },
-  { engine }: UndoContext,
-): Promise<ContainerState> => (await engine.inspect(container))?.container.state ?? 'missing';
+const stateOf = async ({ container }: ContainerStep, { engine }: UndoContext): Promise<ContainerState> =>
+  (await engine.inspect(container))?.container.state ?? 'missing';
 
 /** States in which a container needs to be started. The engine itself starts one that is restarting. */
 const stoppedStates = new Set<ContainerState>(['created', 'exited', 'dead']);
@@ -50,25 +46,19 @@ const faultyStates: Partial<Record<Undo['op'], ReadonlySet<ContainerState>>> = {
 /** The engine may answer a request a moment before it reports the new state. */
 const confirmTimeoutMs = 3_000;
 
-async function confirmState(
-  undo: UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
-  context: UndoContext,
-): Promise<void> {
+async function confirmState(undo: ContainerStep, context: UndoContext): Promise<void> {
   const faulty = faultyStates[undo.op];
   // Swarm replaces a task with a new container, so the old one stays stopped.
   if (faulty === undefined || (undo.op === 'start' && context.engine.swarm?.has(undo.container))) return;
   for (const end = performance.now() + confirmTimeoutMs; ; await sleep(100)) {
     const state = await stateOf(undo, context);
     if (!faulty.has(state)) return;
-    if (performance.now() >= end) throw new StackError('rejected', `${undo.name} is still ${state}; check its log`);
+    if (performance.now() >= end)
+      throw new StackError('rejected.undo-ineffective', `${undo.name} is still ${state}; check its log`);
   }
 }
 
-async function undoContainerFault(
-  undo: UndoOf<'start' | 'end' | 'unpause' | 'connect' | 'clear-network'>,
-  state: ContainerState,
-  context: UndoContext,
-) {
+async function undoContainerFault(undo: ContainerStep, state: ContainerState, context: UndoContext) {
   const { control } = context.engine;
   const { container, name } = undo;
   switch (undo.op) {
@@ -76,10 +66,10 @@ async function undoContainerFault(
       if (!stoppedStates.has(state)) return null;
       return describeOnSuccess(
         control.start(container),
-        context.engine.swarm?.has(container) ? `${name} is left to Swarm, which replaces it` : `${name} started`,
+        context.engine.swarm?.has(container) ? `${name} will be replaced by Swarm` : `${name} started`,
       );
     case 'end':
-      return describeOnSuccess(control.kill(container), `${name} ended`);
+      return describeOnSuccess(control.kill(container), `${name} stopped`);
     case 'unpause':
       if (state !== 'paused') return null;
       return describeOnSuccess(control.unpause(container), `${name} unpaused`);
@@ -95,24 +85,14 @@ async function undoContainerFault(
 }
 
 /** Returns the description on success, or null if another process has stopped or removed the container meanwhile. */
-async function describeOnSuccess(call: Promise<void>, description: string): Promise<string | null> {
-  try {
-    await call;
-    return description;
-  } catch (error) {
-    return ignoreNotRunning(error);
-  }
-}
+const describeOnSuccess = (call: Promise<void>, description: string) => call.then(() => description, ignoreNotRunning);
 
 function ignoreNotRunning(error: unknown): null {
   if (error instanceof StackError && error.kind === 'not-running') return null;
   throw error;
 }
 
-async function connectAll(
-  control: ContainerControl,
-  { container, name, networks }: UndoOf<'connect'>,
-): Promise<string | null> {
+async function connectAll(control: ContainerControl, { container, name, networks }: UndoOf<'connect'>) {
   const done: string[] = [];
   for (const wanted of networks) {
     const present = (await control.networksOf(container)).find(({ network }) => network === wanted.network);
@@ -123,27 +103,20 @@ async function connectAll(
     try {
       await control.connect(container, wanted);
       if (!(await control.networksOf(container)).some((one) => one.network === wanted.network)) {
-        throw new StackError('rejected', `${name} is still not connected to ${network}`);
+        throw new StackError('rejected.undo-ineffective', `${name} is still not connected to ${network}`);
       }
-      done.push(`back on ${network}${addresses === '' ? '' : ` with ${addresses}`}`);
+      done.push(`reconnected to ${network}${addresses === '' ? '' : ` with ${addresses}`}`);
     } catch (error) {
       if (!isNotFound(error)) throw error;
-      done.push(`not back on ${network}, which is gone`); // a retry would not help
+      done.push(`not reconnected to ${network}, which no longer exists`); // a retry would not help
     }
   }
   return done.length === 0 ? null : `${name} ${done.join(', ')}`;
 }
 
-function isSame(one: NetworkSettings, other: NetworkSettings): boolean {
-  return (
-    one.ipv4 === other.ipv4 &&
-    one.ipv6 === other.ipv6 &&
-    hasAll(one.aliases, other.aliases) &&
-    hasAll(one.links, other.links)
-  );
-}
-
-/** Allows extra names, because the engine may add its own. */
-function hasAll(present: readonly string[], wanted: readonly string[]): boolean {
-  return wanted.every((name) => present.includes(name));
-}
+/** Allows extra aliases and links, because the engine may add its own. */
+const isSame = (present: NetworkSettings, wanted: NetworkSettings): boolean =>
+  present.ipv4 === wanted.ipv4 &&
+  present.ipv6 === wanted.ipv6 &&
+  wanted.aliases.every((name) => present.aliases.includes(name)) &&
+  wanted.links.every((name) => present.links.includes(name));

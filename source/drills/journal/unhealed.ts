@@ -12,16 +12,16 @@ export async function readUnhealed(
   const { entries, unreadable } = await openJournal({ env, project })
     .list()
     .catch((error: unknown) => ({ entries: [], unreadable: [toProblem(error).message] }));
-  const unhealed: UnhealedFault[] = unreadable.map((error) => ({
+  const invalid = {
     what: 'an unreadable journal entry',
     since: null,
-    error,
-  }));
-  for (const entry of entries) {
-    if (!isOnEngine(env, entry, engine) || isLedgerOnlyEntry(entry) || !(await isLeftBehind(entry, Date.now())))
-      continue;
+    code: 'precondition.journal-unreadable',
+  } as const;
+  const unhealed: UnhealedFault[] = unreadable.map((error) => ({ ...invalid, error }));
+  for (const entry of entries.filter((one) => isOnEngine(env, one, engine) && !isLedgerOnlyEntry(one))) {
     const { what, createdAt: since, failure } = entry;
-    unhealed.push({ what, since, ...(failure === undefined ? {} : { error: failure }) });
+    const error = failure === undefined ? {} : { error: failure };
+    if (await isLeftBehind(entry, Date.now())) unhealed.push({ what, since, ...error });
   }
   return unhealed;
 }

@@ -42,11 +42,11 @@ export async function startWatchdog(options: {
   let timer: NodeJS.Timeout | undefined;
   try {
     await new Promise<void>((resolve, reject) => {
-      const fail = (why: string) => reject(new StackError('internal', `the dead-man did not start: ${why}`));
-      timer = setTimeout(() => fail(`not within ${startTimeoutMs / 1000} s`), startTimeoutMs);
+      const fail = (why: string) => reject(new StackError('internal', `cannot start the watchdog: ${why}`));
+      timer = setTimeout(() => fail(`timed out after ${startTimeoutMs / 1000} s`), startTimeoutMs);
       child.stdout.once('data', () => resolve());
       child.once('error', ({ message }) => fail(message));
-      child.once('close', (code) => fail(stderrText.trim() || `exit ${code}`));
+      child.once('close', (code) => fail(stderrText.trim() || `exit code ${code}`));
     });
   } catch (error) {
     child.kill('SIGKILL');

@@ -13,7 +13,7 @@ export type RunComparison = {
   /** Differences up to this size are treated as noise. */
   readonly noiseMs: number;
   readonly change: 'faster' | 'slower' | 'same' | 'first';
-  /** For example `faster by 3.1 s (12 %)`, `about the same` or `nothing to compare with`. */
+  /** For example `faster by 3.1 s (12 %)`, `about the same` or `no earlier run to compare with`. */
   readonly words: string;
 };
 
@@ -37,9 +37,7 @@ export function compareWithEarlierRuns(reports: readonly DrillReport[]): RunComp
       const beforeMs = median(before);
       const noiseMs = beforeMs === null ? 0 : estimateNoise(before, beforeMs);
       const change = changeOf(nowMs, beforeMs, noiseMs);
-      return [
-        { system, figure, nowMs, beforeMs, noiseMs, change, words: describeChange(change, nowMs, beforeMs ?? 0) },
-      ];
+      return { system, figure, nowMs, beforeMs, noiseMs, change, words: describeChange(change, nowMs, beforeMs ?? 0) };
     }),
   );
 }
@@ -58,7 +56,7 @@ function changeOf(nowMs: number, beforeMs: number | null, noiseMs: number): RunC
 }
 
 function describeChange(change: RunComparison['change'], nowMs: number, beforeMs: number): string {
-  if (change === 'first') return 'nothing to compare with';
+  if (change === 'first') return 'no earlier run to compare with';
   if (change === 'same') return 'about the same';
   const share = beforeMs > 0 ? ` (${Math.round((Math.abs(nowMs - beforeMs) / beforeMs) * 100)} %)` : '';
   return `${change} by ${formatDrillDuration(Math.abs(nowMs - beforeMs))}${share}`;

@@ -1,7 +1,8 @@
-import { count } from '../../base/format.ts';
+import { count, plural } from '../../base/format.ts';
 import type {
   AppLimits,
   AppResult,
+  DrillReason,
   DrillReport,
   Expectation,
   Limits,
@@ -9,6 +10,7 @@ import type {
   SystemResult,
 } from '../../systems/kit/drills/types.ts';
 import { formatDrillDuration, formatTimeLimit } from '../format-durations.ts';
+import { joinSentences, reasonCodes, reasonIf, reasonTexts } from '../judge.ts';
 import { measuredSystems } from '../measured.ts';
 
 /** Raises the recovery target if a drill file allows more time, so the fault is held that long before the drill can fail. */
@@ -20,26 +22,24 @@ export function withLongerTarget(expectation: Expectation, limits: Limits | unde
 
 /** Checks a report against a drill file's `expect`. An exceeded limit fails the drill, and is listed under its system or app. */
 export function withLimits(report: DrillReport, limits: LimitsBySystem = {}): DrillReport {
-  const broken = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
-  if (broken.length === 0) return report;
+  const exceeded = report.verdict === 'not-run' ? [] : brokenLimits(limits, report);
+  if (exceeded.length === 0) return report;
   const apps = report.apps?.map((app) => {
-    const violations = appViolations(app, limits.app, report);
-    return violations.length === 0 ? app : { ...app, brokenLimits: violations };
+    const own = appViolations(app, limits.app, report);
+    return own.length === 0 ? app : { ...app, brokenLimits: reasonTexts(own), brokenLimitCodes: reasonCodes(own) };
   });
-  return {
-    ...report,
-    systems: report.systems.map((result) => ({
-      ...result,
-      failures: [...result.failures, ...systemViolations(result, limits[result.system], report)],
-    })),
-    ...(apps === undefined ? {} : { apps }),
-    verdict: 'failed',
-    why: [...broken.map((text) => `${text}.`), report.why].join(' '),
-  };
+  const systems = report.systems.map((result) => {
+    const own = systemViolations(result, limits[result.system], report);
+    const failureCodes = [...(result.failureCodes ?? []), ...reasonCodes(own)];
+    return { ...result, failures: [...result.failures, ...reasonTexts(own)], failureCodes };
+  });
+  const why = `${joinSentences(reasonTexts(exceeded))} ${report.why}`;
+  const codes = [...reasonCodes(exceeded), ...(report.codes ?? [])];
+  return { ...report, systems, ...(apps === undefined ? {} : { apps }), verdict: 'failed', why, codes };
 }
 
-/** Returns a message for each limit that the drill exceeded. */
-export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): readonly string[] => [
+/** Returns a reason for each limit that the drill exceeded. */
+export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): readonly DrillReason[] => [
   ...report.systems.flatMap((result) => systemViolations(result, limits[result.system], report)),
   ...(report.apps ?? []).flatMap((app) => appViolations(app, limits.app, report)),
   ...(requiresMeasurements(report) ? unmeasured(report, limits) : []),
@@ -48,54 +48,50 @@ export const brokenLimits = (limits: LimitsBySystem, report: DrillReport): reado
 /** A missing measurement violates its limit, unless the drill is already inconclusive, for example because it was stopped. */
 const requiresMeasurements = ({ verdict }: DrillReport): boolean => verdict !== 'inconclusive';
 
-const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem): readonly string[] => [
+const noAppText = '"expect" has limits for app, but no application was checked; add "app:" to the drill file';
+const unmeasured = ({ systems, apps = [] }: DrillReport, limits: LimitsBySystem): readonly DrillReason[] => [
   ...measuredSystems()
     .filter((name) => limits[name] !== undefined && !systems.some(({ system }) => system === name))
-    .map((name) => `${name} was not measured`),
-  ...(limits.app !== undefined && apps.length === 0 ? ['no application was asked: name it under app'] : []),
+    .map((name) => ({ code: 'drill.limit-not-measured', text: `${name} has limits, but was not measured` })),
+  ...reasonIf(limits.app !== undefined && apps.length === 0, 'drill.limit-not-measured', noAppText),
 ];
 
-const exceeds = (value: number | null, max: number | undefined, isRequired: boolean): max is number =>
-  max !== undefined && (value === null ? isRequired : value > max);
+const metrics = {
+  'drill.limit-downtime': ['downtime (RTO)', formatDrillDuration, formatTimeLimit],
+  'drill.limit-writable': ['the time until writes resumed', formatDrillDuration, formatTimeLimit],
+  'drill.limit-data-loss': ['data loss (RPO)', (lost: number) => plural(lost, 'acknowledged write'), count],
+  'drill.limit-failed-requests': [
+    'the failure rate',
+    (rate: number) => `${rate.toFixed(1)} %`,
+    (max: number) => `${max} %`,
+  ],
+} as const;
 
-function appViolations(result: AppResult, limits: AppLimits | undefined, report: DrillReport): readonly string[] {
-  const { outageMs, failedPercent } = limits ?? {};
+/** Returns a function that compares one metric of a system or an application with its limit. */
+const limitChecker =
+  (subject: string, isRequired: boolean) => (code: keyof typeof metrics, value: number | null, max?: number) => {
+    if (max === undefined || (value === null ? !isRequired : value <= max)) return [];
+    const [label, formatValue, formatMax] = metrics[code];
+    const measured = value === null ? 'is unknown' : `was ${formatValue(value)}`;
+    return [{ code, text: `${subject}: ${label} ${measured}, but the limit is ${formatMax(max)}` }];
+  };
+
+function appViolations(result: AppResult, limits: AppLimits | undefined, report: DrillReport): DrillReason[] {
   const isComplete = requiresMeasurements(report) && result.excused === undefined;
-  const failed = result.requests === 0 ? 100 : (100 * result.failed) / result.requests;
+  const check = limitChecker(result.app, isComplete);
+  const failedPercent = result.requests === 0 ? 100 : (100 * result.failed) / result.requests;
   return [
-    ...(exceeds(result.outageMs, outageMs, isComplete)
-      ? [
-          `${result.app}: out for ${formatMeasuredTime(result.outageMs)}, at most ${formatTimeLimit(outageMs)} were asked for`,
-        ]
-      : []),
+    ...check('drill.limit-downtime', result.outageMs, limits?.outageMs),
     // A drill that was cut short overstates the failure rate.
-    ...(isComplete && exceeds(failed, failedPercent, true)
-      ? [`${result.app}: ${failed.toFixed(1)} % of its requests failed, at most ${failedPercent} % were asked for`]
-      : []),
+    ...(isComplete ? check('drill.limit-failed-requests', failedPercent, limits?.failedPercent) : []),
   ];
 }
 
-function systemViolations(result: SystemResult, limits: Limits | undefined, report: DrillReport): readonly string[] {
-  if (limits === undefined) return [];
-  const isComplete = requiresMeasurements(report);
-  const { system, outageMs, phases, writes } = result;
+function systemViolations(result: SystemResult, limits: Limits | undefined, report: DrillReport): DrillReason[] {
+  const check = limitChecker(result.system, requiresMeasurements(report));
   return [
-    ...(exceeds(outageMs, limits.outageMs, isComplete)
-      ? [
-          `${system}: writes were out for ${formatMeasuredTime(outageMs)}, at most ${formatTimeLimit(limits.outageMs)} were asked for`,
-        ]
-      : []),
-    ...(exceeds(phases.writableMs, limits.writableMs, isComplete)
-      ? [
-          `${system}: writable after ${formatMeasuredTime(phases.writableMs)}, at most ${formatTimeLimit(limits.writableMs)} were asked for`,
-        ]
-      : []),
-    ...(exceeds(writes.lost, limits.lost, isComplete)
-      ? [`${system}: ${describeDataLoss(writes.lost)}, at most ${count(limits.lost)} were asked for`]
-      : []),
+    ...check('drill.limit-downtime', result.outageMs, limits?.outageMs),
+    ...check('drill.limit-writable', result.phases.writableMs, limits?.writableMs),
+    ...check('drill.limit-data-loss', result.writes.lost, limits?.lost),
   ];
 }
-
-const formatMeasuredTime = (ms: number | null): string => (ms === null ? 'an unknown time' : formatDrillDuration(ms));
-const describeDataLoss = (lost: number | null): string =>
-  lost === null ? 'nobody knows how many acknowledged writes were lost' : `${count(lost)} acknowledged writes lost`;

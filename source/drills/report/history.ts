@@ -3,7 +3,6 @@ import { basename, join } from 'node:path';
 import { stackDir, stateDir, writePrivately } from '../../engine/state-dir.ts';
 import type { DrillReport } from '../../systems/kit/drills/types.ts';
 
-/** The number of reports kept per drill. */
 const maxReportsPerDrill = 200;
 
 /** Escapes a drill's name, which may be user-defined, so that it cannot act as a path. */
@@ -43,7 +42,6 @@ export async function readHistory(
   };
 }
 
-/** An upper bound for the duration of a drill. */
 const maxDrillMs = 3_600_000;
 
 /** Reads the reports of all drills that ended at or after `since` (epoch ms), oldest first. Skips invalid files. */
@@ -90,12 +88,11 @@ async function namesIn(folder: string): Promise<string[]> {
 async function readReport(path: string, drill: string | null): Promise<DrillReport | string> {
   try {
     const value: unknown = JSON.parse(await readFile(path, 'utf8'));
-    return isDrillReport(value) && (drill === null || value.drill === drill)
-      ? value
-      : `${path} is left out: it is no report of ${drill ?? 'a drill'}.`;
+    if (isDrillReport(value) && (drill === null || value.drill === drill)) return value;
+    return `skipped ${path}: not a report of ${drill ?? 'a drill'}`;
   } catch (error) {
-    const why = error instanceof SyntaxError ? 'it is damaged' : error instanceof Error ? error.message : String(error);
-    return `${path} is left out: ${why}.`;
+    const why = error instanceof SyntaxError ? 'invalid JSON' : error instanceof Error ? error.message : String(error);
+    return `skipped ${path}: ${why}`;
   }
 }
 

@@ -70,10 +70,9 @@ function pressurePercent(window: readonly LoadSample[]): number | null {
 }
 
 function symptomsOf({ eventLoopDelayMs, cpuPressurePercent, runnablePerCore }: Omit<HostLoad, 'overloaded'>): string[] {
+  const stall = `paws-top stalled for ${formatDrillDuration(eventLoopDelayMs)}`;
   return [
-    ...(eventLoopDelayMs >= overload.eventLoopDelayMs
-      ? [`paws-top stalled for ${formatDrillDuration(eventLoopDelayMs)}`]
-      : []),
+    ...(eventLoopDelayMs >= overload.eventLoopDelayMs ? [stall] : []),
     ...((cpuPressurePercent ?? 0) >= overload.cpuPressurePercent ? [`CPU pressure ${cpuPressurePercent} %`] : []),
     ...(runnablePerCore >= overload.runnablePerCore ? [`${runnablePerCore} runnable tasks per core`] : []),
   ];

@@ -32,7 +32,7 @@ export function renderRecoveryChart(result: SystemResult, scale: ChartScale, hea
     predicted.maxMs === 0
       ? ''
       : bar('predicted', formatPredictedRange(predicted), predicted.minMs, predicted.maxMs, scale),
-    outageMs === null || gap === null ? '' : bar('outage', formatDrillDuration(outageMs), gap, gap + outageMs, scale),
+    outageMs === null || gap === null ? '' : bar('downtime', formatDrillDuration(outageMs), gap, gap + outageMs, scale),
     ...(['detected', 'elected', 'writable', 'redundant'] as const).map((name) =>
       mark(name, phases[`${name}Ms`], scale),
     ),
@@ -47,7 +47,7 @@ ${rows.filter(Boolean).join('\n')}
 }
 
 const chartAltText = ({ system, phases, outageMs, predicted }: SystemResult): string =>
-  `${system}: writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)}, outage ${formatDrillDuration(outageMs)}`;
+  `${system}: writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)}, downtime (RTO) ${formatDrillDuration(outageMs)}`;
 
 /** A screen cannot resolve more bars than this. */
 const maxBars = 480;
@@ -103,7 +103,7 @@ function mark(name: string, ms: number | null, scale: ChartScale): string {
   if (ms === null)
     return name === 'healed'
       ? ''
-      : row(name, `<span class="after" style="left:${percent(0, scale)}"><em>not seen</em></span>`);
+      : row(name, `<span class="after" style="left:${percent(0, scale)}"><em>not observed</em></span>`);
   const stem = `<i class="stem" style="left:${percent(Math.min(0, ms), scale)};width:${width(Math.min(0, ms), Math.max(0, ms), scale)}"></i>`;
   const dot = `<i class="dot" style="left:${percent(ms, scale)}"></i>`;
   return row(name, `${stem}${dot}${label(formatDrillDuration(ms), ms, Math.min(0, ms), scale)}`);
@@ -113,7 +113,7 @@ function mark(name: string, ms: number | null, scale: ChartScale): string {
 function label(text: string, endMs: number, startMs: number, scale: ChartScale): string {
   const share = (endMs - scale.fromMs) / (scale.toMs - scale.fromMs);
   return share > 0.84
-    ? `<span class="before" style="right:calc(100% - ${percent(share > 0.84 && startMs > 0 ? startMs : endMs, scale)})">${escapeMarkup(text)}</span>`
+    ? `<span class="before" style="right:calc(100% - ${percent(startMs > 0 ? startMs : endMs, scale)})">${escapeMarkup(text)}</span>`
     : `<span class="after" style="left:${percent(endMs, scale)}">${escapeMarkup(text)}</span>`;
 }
 

@@ -21,33 +21,21 @@ ${lostWritesList(result)}`;
 const prediction = ({ predicted }: SystemResult): string =>
   predicted.maxMs === 0 ? predicted.why : `${formatPredictedRange(predicted)}: ${predicted.why}`;
 
-function timesTable({
-  phases,
-  outageMs,
-  twoPrimariesMs,
-  predicted,
-  targetMs,
-  asPredicted,
-  failures,
-}: SystemResult): string {
-  const inside =
-    asPredicted === null
-      ? ''
-      : asPredicted
-        ? ' <small class="good">✓ inside</small>'
-        : ' <small class="bad">✕ outside</small>';
+function timesTable(result: SystemResult): string {
+  const { phases, outageMs, twoPrimariesMs, predicted, targetMs, asPredicted, failures } = result;
+  const badge = asPredicted ? ' <small class="good">✓ inside</small>' : ' <small class="bad">✕ outside</small>';
   const expectsNoOutage = predicted.maxMs === 0;
   const late = failures.length > 0 && phases.writableMs !== null && phases.writableMs > targetMs;
   const line = (name: string, ms: number | null, expected = '', target = '', odd = '') =>
     `<tr class="${odd}"><th scope="row">${name}</th><td class="n">${formatDrillDuration(ms)}</td><td>${expected}</td><td class="n">${target}</td></tr>`;
-  const range = `${escapeMarkup(formatPredictedRange(predicted))}${inside}`;
+  const range = `${escapeMarkup(formatPredictedRange(predicted))}${asPredicted === null ? '' : badge}`;
   return `<table class="times"><thead><tr><th></th><th class="n">measured</th><th>predicted</th><th class="n">target</th></tr></thead><tbody>
 ${line('Detected', phases.detectedMs)}
 ${line('Elected', phases.electedMs)}
 ${line('Writable', phases.writableMs, expectsNoOutage ? '' : range, formatTimeLimit(targetMs), late ? 'odd' : '')}
 ${line('Redundant', phases.redundantMs)}
-${line('Outage', outageMs, expectsNoOutage ? range : '')}
-${twoPrimariesMs > 0 ? line('Two primaries', twoPrimariesMs, '', '', 'odd') : ''}
+${line('Downtime (RTO)', outageMs, expectsNoOutage ? range : '')}
+${twoPrimariesMs > 0 ? line('Split brain', twoPrimariesMs, '', '', 'odd') : ''}
 </tbody></table>`;
 }
 
@@ -56,16 +44,16 @@ function writesTable({ writes }: SystemResult): string {
   const line = (name: string, all: number, through: number) =>
     `<tr><th scope="row">${name}</th><td class="n">${count(all)}</td><td class="n">${old.attempted === 0 ? '' : count(through)}</td></tr>`;
   const read = (name: string, value: number | null, explanation: string, odd: boolean) =>
-    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? none : count(value)}</td><td class="says">${explanation}</td></tr>`;
-  return `<table class="written"><thead><tr><th></th><th class="n">writes</th><th class="n">${old.attempted === 0 ? '' : 'via old primary'}</th></tr></thead><tbody>
+    `<tr class="${odd ? 'odd' : ''}"><th scope="row">${name}</th><td class="n">${value === null ? none : count(value)}</td><td class="explanation">${explanation}</td></tr>`;
+  return `<table class="written"><thead><tr><th></th><th class="n">writes</th><th class="n">${old.attempted === 0 ? '' : 'to old primary'}</th></tr></thead><tbody>
 ${line('Attempted', writes.attempted, old.attempted)}
 ${line('<i class="key acked"></i>Acknowledged', writes.acked, old.acked)}
 ${line('<i class="key failed"></i>Failed', writes.failed, old.failed)}
 ${line('<i class="key indeterminate"></i>Indeterminate', writes.indeterminate, old.indeterminate)}
 </tbody><tbody class="read">
-${read('Lost', writes.lost, writes.lost === null ? 'no final read' : 'acknowledged, not read back', writes.lost !== 0)}
-${read('Unexpected', writes.unexpected, 'read back, never sent', (writes.unexpected ?? 0) > 0)}
-${read('Recovered', writes.recovered, 'indeterminate, read back', false)}
+${read('Data loss (RPO)', writes.lost, writes.lost === null ? 'no final read' : 'acknowledged but missing', writes.lost !== 0)}
+${read('Unexpected', writes.unexpected, 'stored but failed or never sent', (writes.unexpected ?? 0) > 0)}
+${read('Recovered', writes.recovered, 'indeterminate but stored', false)}
 </tbody></table>`;
 }
 
@@ -79,7 +67,7 @@ function lostWritesList({ lostWrites, writes: { lost: number } }: SystemResult):
       ({ id, ackedMs }) =>
         `<li><code>${escapeMarkup(id)}</code> <span>${ackedMs < 0 ? '−' : '+'}${formatDrillDuration(Math.abs(ackedMs))}</span></li>`,
     );
-    return `<p>Acknowledged by ${escapeMarkup(member)}, and when:</p><ul>${items.join('')}</ul>`;
+    return `<p>Acknowledged by ${escapeMarkup(member)} (time since the fault):</p><ul>${items.join('')}</ul>`;
   });
   return `<details class="lost" open><summary>${title}</summary>${lists.join('')}</details>`;
 }

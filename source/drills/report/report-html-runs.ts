@@ -1,6 +1,6 @@
-import { count, none } from '../../base/format.ts';
+import { count, none, plural } from '../../base/format.ts';
 import type { DrillReport, DrillVerdict } from '../../systems/kit/drills/types.ts';
-import { formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
+import { describeLostWrites, formatDrillDuration, formatPredictedRange } from '../format-durations.ts';
 import { writeTargetTitleOf } from '../measured.ts';
 import { drillMetricLabels, drillMetrics, type MetricSpread, summarizeRuns } from '../repeat.ts';
 import { escapeMarkup } from './markup.ts';
@@ -27,7 +27,7 @@ export function renderMetricSpreads(reports: readonly DrillReport[]): string {
         const dots = results.map(drillMetrics[metric]).filter((value) => value !== null);
         return `<tr><th scope="row">${name.charAt(0).toUpperCase()}${name.slice(1)}</th><td class="n">${write(one.min)}</td><td class="n median">${write(one.median)}</td><td class="n">${write(one.max)}</td><td class="strip">${metric === 'lost' ? '' : strip(dots, one, scaleMaxMs, band)}</td></tr>`;
       });
-      return `<section class="system"><h2>${writeTargetTitleOf(system.system)} <small>${reports.length} runs · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
+      return `<section class="system"><h2>${writeTargetTitleOf(system.system)} <small>${plural(reports.length, 'run')} · predicted ${escapeMarkup(formatPredictedRange(predicted))}</small></h2>
 <table class="spread"><thead><tr><th></th><th class="n">min</th><th class="n">median</th><th class="n">max</th><th class="strip">each run, from 0 to ${formatDrillDuration(scaleMaxMs)}</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
     })
     .join('\n');
@@ -49,11 +49,11 @@ function strip(
 /** Renders a table with one row per run, linked to that run's section. */
 export function runsTable(reports: readonly DrillReport[], verdicts: Readonly<Record<DrillVerdict, string>>): string {
   const lines = reports.map((report, index) => {
-    const figures = report.systems.map(
+    const metrics = report.systems.map(
       ({ system, phases, writes }) =>
-        `<span>${system} ${formatDrillDuration(phases.writableMs)}, ${writes.lost === null ? 'lost not known' : `${count(writes.lost)} lost`}</span>`,
+        `<span>${system} ${formatDrillDuration(phases.writableMs)}, ${describeLostWrites(writes.lost)}</span>`,
     );
-    return `<tr><td class="n"><a href="#run-${index + 1}">${index + 1}</a></td><td>${escapeMarkup(report.drill)}</td><td class="target">${escapeMarkup(report.target)}</td><td class="${report.verdict}"><span>${verdicts[report.verdict]}</span></td><td>${figures.length === 0 ? none : figures.join('<br>')}</td><td class="n started">${escapeMarkup(report.startedAt.slice(11, 19))}</td></tr>`;
+    return `<tr><td class="n"><a href="#run-${index + 1}">${index + 1}</a></td><td>${escapeMarkup(report.drill)}</td><td class="target">${escapeMarkup(report.target)}</td><td class="${report.verdict}"><span>${verdicts[report.verdict]}</span></td><td>${metrics.length === 0 ? none : metrics.join('<br>')}</td><td class="n started">${escapeMarkup(report.startedAt.slice(11, 19))}</td></tr>`;
   });
-  return `<section class="runs"><h2>Runs</h2><table><thead><tr><th class="n"></th><th>drill</th><th class="target">target</th><th>verdict</th><th>writable after, lost</th><th class="n started">started (UTC)</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
+  return `<section class="runs"><h2>Runs</h2><table><thead><tr><th class="n"></th><th>drill</th><th class="target">target</th><th>verdict</th><th>writable after, data loss (RPO)</th><th class="n started">started (UTC)</th></tr></thead><tbody>${lines.join('')}</tbody></table></section>`;
 }

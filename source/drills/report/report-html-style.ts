@@ -54,7 +54,7 @@ article { margin-top: 48px; padding-top: 28px; border-top: 1px solid var(--rule)
 path.acked { fill: var(--acked); } path.failed { fill: var(--failed); } path.indeterminate { fill: var(--indeterminate); }
 .bar { top: 8px; height: 8px; border-radius: 2px; }
 .predicted .bar { background: var(--band); opacity: .55; }
-.outage .bar { top: 7px; height: 10px; border: 1.5px solid var(--failed); border-top: 0; border-radius: 0; }
+.downtime .bar { top: 7px; height: 10px; border: 1.5px solid var(--failed); border-top: 0; border-radius: 0; }
 .stem { top: 11.5px; height: 1px; background: var(--mark); opacity: .28; }
 .dot { top: 8px; width: 8px; height: 8px; margin-left: -4px; border-radius: 50%; background: var(--mark); }
 .writable .dot { background: var(--acked); box-shadow: 0 0 0 3px color-mix(in srgb, var(--acked) 25%, transparent); }
@@ -78,7 +78,7 @@ thead th { color: var(--soft); font-size: 12.5px; border-bottom-color: var(--rul
 .times td:nth-child(3), .times th:nth-child(3) { padding-left: 14px; }
 tr.odd th, tr.odd td.n { color: var(--failed-ink); font-weight: 650; }
 .read tr:first-child > * { border-top: 1px solid var(--rule); }
-.says { color: var(--soft); font-size: 13px; }
+.explanation { color: var(--soft); font-size: 13px; }
 .good { color: var(--passed); } .bad { color: var(--failed-ink); } td small { white-space: nowrap; margin-left: 4px; }
 .tables { display: grid; grid-template-columns: 1fr 1fr; gap: 24px 56px; align-items: start; }
 .key { display: inline-block; width: 9px; height: 9px; border-radius: 2px; margin-right: 8px; }
@@ -114,7 +114,7 @@ tr.odd th, tr.odd td.n { color: var(--failed-ink); font-weight: 650; }
   .events .n { width: 66px; } .events .source { width: 80px; }
 }
 @media (max-width: 480px) {
-  .says, .started, .spread .strip { display: none; }
+  .explanation, .started, .spread .strip { display: none; }
   th, td { padding-right: 8px; overflow-wrap: anywhere; } .runs td span { white-space: normal; } .failures { overflow-wrap: anywhere; }
   .events .source { width: 70px; }
 }

@@ -1,18 +1,19 @@
 import { sanitizeLine } from '../../base/format.ts';
 import { describeStrandedClients } from '../../stack/stranded.ts';
-import type { DrillReport, SystemResult } from '../../systems/kit/drills/types.ts';
+import type { DrillReport, SystemResult, WriteCounts } from '../../systems/kit/drills/types.ts';
 import { appFailures, describeAppResult, formatRemedies, isFailing } from '../app/judge.ts';
-import { formatDrillDuration, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
+import { formatDrillDuration, formatLostWrites, formatPredictedRange, formatTimeLimit } from '../format-durations.ts';
+import { notHealedReason } from '../judge.ts';
 import type { StepProblem } from '../repeat.ts';
 import { overloadNotes } from './host-load.ts';
 import { escapeMarkup } from './markup.ts';
 
 type Case = {
   readonly name: string;
-  readonly took: number | null;
+  readonly durationMs: number | null;
   /** The name of the JUnit result element; null means passed. */
   readonly outcome: 'failure' | 'error' | 'skipped' | null;
-  readonly said: string;
+  readonly message: string;
   readonly out: readonly string[];
 };
 
@@ -30,7 +31,13 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
     return { report, index, run, cases: casesOf(report) };
   });
   const steps = problems.map(
-    ({ verdict, why }): Case => ({ name: 'verdict', took: null, outcome: outcomes[verdict], said: why, out: [] }),
+    ({ verdict, why }): Case => ({
+      name: 'verdict',
+      durationMs: null,
+      outcome: outcomes[verdict],
+      message: why,
+      out: [],
+    }),
   );
   const all = [...suites.flatMap(({ cases }) => cases), ...steps];
   const tookMs = suites.reduce((sum, { report }) => sum + lengthMs(report), 0);
@@ -51,14 +58,7 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
       ...Object.entries(properties(report)).map(([name, value]) => `      <property${attributes({ name, value })}/>`),
       '    </properties>',
       ...cases.flatMap((one) => caseLines(one, report.drill, run)),
-      ...block(
-        'system-out',
-        [
-          ...overloadNotes(report),
-          ...report.timeline.map(({ atMs, source, text }) => `${formatOffset(atMs)}  ${source}  ${sanitizeLine(text)}`),
-        ],
-        4,
-      ),
+      ...block('system-out', [...overloadNotes(report), ...report.timeline.map(formatTimelineEntry)], 4),
       '  </testsuite>',
     ]),
     ...(steps.length === 0
@@ -75,113 +75,75 @@ export function formatJunit(reports: readonly DrillReport[], problems: readonly 
 
 function casesOf(report: DrillReport): Case[] {
   const { systems, verdict, why } = report;
-  const unread = systems.some(({ writes }) => writes.lost === null);
+  const isAnyUnread = systems.some(({ writes }) => writes.lost === null);
   const cases = systems.map((result): Case => {
-    const unclear = result.writes.lost === null || (verdict === 'inconclusive' && !unread);
-    const [outcome, said] =
-      result.failures.length > 0
-        ? (['failure', result.failures.join('; ')] as const)
-        : verdict === 'not-run'
-          ? (['skipped', why] as const)
-          : unclear
-            ? (['error', why] as const)
-            : ([null, ''] as const);
-    return { name: result.system, took: result.phases.writableMs, outcome, said, out: systemResultLines(result) };
+    const base = { name: result.system, durationMs: result.phases.writableMs, out: systemResultLines(result) };
+    if (result.failures.length > 0) return { ...base, outcome: 'failure', message: result.failures.join('; ') };
+    const isInconclusive = result.writes.lost === null || (verdict === 'inconclusive' && !isAnyUnread);
+    return { ...base, outcome: verdict === 'not-run' ? 'skipped' : isInconclusive ? 'error' : null, message: why };
   });
   for (const one of report.apps ?? []) {
     const { app, requests, failed, outageMs, backMs, ownMs } = one;
     const failures = appFailures(one);
     cases.push({
       name: app,
-      took: backMs,
+      durationMs: backMs,
       outcome: failures.length > 0 ? 'failure' : isFailing(one) ? 'error' : null,
-      said: failures.length > 0 ? failures.join(' ') : describeAppResult(one),
+      message: failures.length > 0 ? failures.join(' ') : describeAppResult(one),
       out: [
-        `${requests} requests, ${failed} failed; outage ${formatDrillDuration(outageMs)}, of that its own ${formatDrillDuration(ownMs)}`,
+        `${requests} requests, ${failed} failed; downtime (RTO): ${formatDrillDuration(outageMs)}; delay after database recovery: ${formatDrillDuration(ownMs)}`,
       ],
     });
   }
   const clients = [...describeStrandedClients(report.stranded ?? []), ...formatRemedies(report)];
-  if (clients.length > 0) cases.push({ name: 'clients', took: null, outcome: null, said: '', out: clients });
+  if (clients.length > 0) cases.push({ name: 'clients', durationMs: null, outcome: null, message: '', out: clients });
+  const healing = { name: 'healed', durationMs: null, message: notHealedReason.text, out: [] };
   if (report.injectedAt !== null || !report.healed)
-    cases.push({
-      name: 'healed',
-      took: null,
-      outcome: report.healed ? null : 'failure',
-      said: 'not everything that the drill broke is mended',
-      out: [],
-    });
+    cases.push({ ...healing, outcome: report.healed ? null : 'failure' });
   // If the drill did not pass, at least one test case must show that, whatever caused the verdict.
   const outcome = outcomes[verdict];
   if (outcome !== null && !cases.some((one) => one.outcome === outcome))
-    cases.push({ name: 'verdict', took: null, outcome, said: why, out: [] });
+    cases.push({ name: 'verdict', durationMs: null, outcome, message: why, out: [] });
   return cases;
 }
 
-function systemResultLines({
-  targetMs,
-  predicted,
-  phases,
-  outageMs,
-  writes,
-  lostWrites,
-  twoPrimariesMs,
-  ...rest
-}: SystemResult): string[] {
-  const old = writes.viaOldPrimary;
+function systemResultLines(result: SystemResult): string[] {
+  const { targetMs, predicted, phases, outageMs, writes, lostWrites, twoPrimariesMs } = result;
+  const formatCounts = ({ attempted, acked, failed, indeterminate }: WriteCounts) =>
+    `${attempted} attempted, ${acked} acknowledged, ${failed} failed, ${indeterminate} indeterminate`;
   return [
+    `downtime (RTO): ${outageMs === null ? 'unknown' : formatDrillDuration(outageMs)}`,
+    `data loss (RPO): ${formatLostWrites(writes.lost)}`,
+    `split brain: ${twoPrimariesMs > 0 ? formatDrillDuration(twoPrimariesMs) : 'none'}`,
     `writable after ${formatDrillDuration(phases.writableMs)}, predicted ${formatPredictedRange(predicted)} (${predicted.why}), target ${formatTimeLimit(targetMs)}`,
     `detected ${formatDrillDuration(phases.detectedMs)}, elected ${formatDrillDuration(phases.electedMs)}, redundant ${formatDrillDuration(phases.redundantMs)}`,
-    `outage ${formatDrillDuration(outageMs)}, two primaries for ${formatDrillDuration(twoPrimariesMs)}`,
-    `leader ${rest.leaderBefore ?? 'unknown'}, then ${rest.leaderAfter ?? 'unknown'}`,
-    `writes: ${writes.attempted} attempted, ${writes.acked} acknowledged, ${writes.failed} failed, ${writes.indeterminate} indeterminate`,
+    `leader: ${result.leaderBefore ?? 'unknown'} before, ${result.leaderAfter ?? 'unknown'} after`,
+    `writes: ${formatCounts(writes)}`,
     `read back: ${writes.lost ?? 'unknown'} lost, ${writes.unexpected ?? 'unknown'} unexpected, ${writes.recovered ?? 'unknown'} recovered; ${writes.durability}`,
-    `through the old primary: ${old.attempted} attempted, ${old.acked} acknowledged, ${old.failed} failed, ${old.indeterminate} indeterminate`,
-    ...lostWrites.map(
-      ({ id, member, ackedMs }) => `lost: ${id}, acknowledged by ${member} at ${formatOffset(ackedMs)}`,
-    ),
+    `writes to the old primary: ${formatCounts(writes.viaOldPrimary)}`,
+    ...lostWrites.map((one) => `lost: ${one.id}, acknowledged by ${one.member} at ${formatOffset(one.ackedMs)}`),
   ];
 }
 
-function properties({
-  stack,
-  target,
-  fault,
-  does,
-  verdict,
-  why,
-  injectedAt,
-  systems,
-  hostLoad,
-}: DrillReport): Record<string, string> {
+function properties(report: DrillReport): Record<string, string> {
+  const { stack, target, fault, does, verdict, why, injectedAt, systems, hostLoad } = report;
   const metrics = systems.flatMap(({ system, phases, outageMs, writes }) => {
     const values = { writableMs: phases.writableMs, outageMs, lost: writes.lost };
-    return Object.entries(values).map(
-      ([name, value]) => [`${system}.${name}`, value === null ? '' : String(value)] as const,
-    );
+    return Object.entries(values).map(([name, value]) => [`${system}.${name}`, String(value ?? '')] as const);
   });
+  const header = { stack, target, fault, does, verdict, why, injectedAt: injectedAt ?? '' };
   const load = hostLoad === undefined ? {} : { hostOverloaded: String(hostLoad.overloaded) };
-  return {
-    stack,
-    target,
-    fault,
-    does,
-    verdict,
-    why,
-    injectedAt: injectedAt ?? '',
-    ...load,
-    ...Object.fromEntries(metrics),
-  };
+  return { ...header, ...load, ...Object.fromEntries(metrics) };
 }
 
-function caseLines({ name, took, outcome, said, out }: Case, drill: string, run: string): string[] {
-  const open = `    <testcase${attributes({ name: `${name}${run}`, classname: `paws-top.${drill}`, time: formatSeconds(took ?? 0) })}`;
+function caseLines({ name, durationMs, outcome, message, out }: Case, drill: string, run: string): string[] {
+  const open = `    <testcase${attributes({ name: `${name}${run}`, classname: `paws-top.${drill}`, time: formatSeconds(durationMs ?? 0) })}`;
   if (outcome === null && out.length === 0) return [`${open}/>`];
   return [
     `${open}>`,
     ...(outcome === null
       ? []
-      : [`      <${outcome}${attributes({ message: said, type: outcome })}>${escapeMarkup(said)}</${outcome}>`]),
+      : [`      <${outcome}${attributes({ message, type: outcome })}>${escapeMarkup(message)}</${outcome}>`]),
     ...block('system-out', out, 6),
     '    </testcase>',
   ];
@@ -200,6 +162,9 @@ const lengthMs = ({ startedAt, endedAt }: DrillReport): number =>
   Math.max(0, Date.parse(endedAt) - Date.parse(startedAt));
 const formatSeconds = (ms: number): string => (ms / 1000).toFixed(3);
 const formatOffset = (ms: number): string => `${ms < 0 ? '-' : '+'}${formatSeconds(Math.abs(ms))} s`;
+
+const formatTimelineEntry = ({ atMs, source, text }: DrillReport['timeline'][number]): string =>
+  `${formatOffset(atMs)}  ${source}  ${sanitizeLine(text)}`;
 
 const attributes = (values: Readonly<Record<string, string>>): string =>
   Object.entries(values)

@@ -1,6 +1,7 @@
 import { faultName, isNetworkFault } from '../../systems/kit/drills/fault-kinds.ts';
 import type {
   DrillPlan,
+  DrillReason,
   DrillReport,
   Ledger,
   Prediction,
@@ -9,24 +10,28 @@ import type {
 } from '../../systems/kit/drills/types.ts';
 import { withApps } from '../app/judge.ts';
 import { type AppProbe, measureApp } from '../app/probe.ts';
-import { judgeDrill, type Measurement } from '../judge.ts';
+import {
+  type DrillEvidence,
+  joinSentences,
+  judgeDrill,
+  type Measurement,
+  notHealedReason,
+  reasonCodes,
+  reasonTexts,
+} from '../judge.ts';
 import { type DrillRecorder, toEpochMs } from '../recorder.ts';
 import { leaderOf } from '../recovery.ts';
 import { laneOf, outagesOf, tallyWrites } from './tally.ts';
 
 /** The data that a drill collected for one system. */
-export type SystemObservations = {
+type SystemObservations = Pick<Measurement, 'stopsByMs' | 'full'> & {
   readonly ledger: Ledger;
   /** The write IDs returned by the final read; null if there was no final read. */
   readonly read: ReadonlySet<string> | null;
   readonly durability: string;
-  /** For drills that should stop writes: the time by which they must have stopped, in ms after the injection. */
-  readonly stopsByMs: number;
-  /** True if the ledger reached its maximum number of write attempts. */
-  readonly full: boolean;
 };
 
-export type DrillRunData = {
+export type DrillRunData = Pick<DrillEvidence, 'healed' | 'stopped' | 'meddled'> & {
   readonly plan: DrillPlan;
   readonly stack: string;
   readonly recorder: DrillRecorder;
@@ -37,12 +42,8 @@ export type DrillRunData = {
   readonly perSecond: number;
   /** When writing ended; monotonic ms. */
   readonly writtenUntil: number;
-  readonly healed: boolean;
   /** When healing began, in monotonic ms; null if there was nothing to undo. */
   readonly healingAt: number | null;
-  readonly stopped: boolean;
-  /** True if something outside the drill undid the fault early. */
-  readonly meddled: boolean;
 };
 
 const sliceMs = 100;
@@ -53,27 +54,23 @@ export function buildDrillReport(outcome: DrillRunData): DrillReport {
   const { recorder, found, healed, healingAt, stopped, meddled, writtenUntil, perSecond, probes = [] } = outcome;
   const injectedAt = recorder.injectedAt() ?? performance.now();
   const measured = found.map((each) => measure(each, outcome, injectedAt));
-  const judgement = judgeDrill({
-    missing: [],
-    stopped,
-    meddled,
-    healed,
-    healingMs: healingAt === null ? null : healingAt - injectedAt,
-    systems: measured.map(({ measurement }) => measurement),
-  });
-  const systems = measured.map(({ result }, index): SystemResult => {
-    const { asPredicted = null, failures = [] } = judgement.systems[index] ?? {};
-    return { ...result, asPredicted, failures };
-  });
+  const healingMs = healingAt === null ? null : healingAt - injectedAt;
+  const evidence = { stopped, meddled, healed, healingMs, systems: measured.map(({ measurement }) => measurement) };
+  const { systems: judged, ...verdict } = judgeDrill(evidence);
+  const systems = measured.map(({ result }, index) => ({
+    ...result,
+    asPredicted: null,
+    failures: [],
+    ...judged[index],
+  }));
   const report: DrillReport = {
     ...reportHeaderOf(outcome),
     injectedAt: new Date(toEpochMs(injectedAt)).toISOString(),
     healed,
-    ...(healingAt === null ? {} : { healedMs: Math.round(healingAt - injectedAt) }),
+    ...(healingMs === null ? {} : { healedMs: Math.round(healingMs) }),
     systems,
     timeline: recorder.timeline(),
-    verdict: judgement.verdict,
-    why: judgement.why,
+    ...verdict,
   };
   const writable = systems.map(({ phases }) => phases.writableMs);
   const times = {
@@ -82,53 +79,34 @@ export function buildDrillReport(outcome: DrillRunData): DrillReport {
     databaseOutages: found.flatMap(({ ledger }) => outagesOf(ledger.attempts(), writtenUntil, perSecond)),
     isStopped: stopped,
   };
-  return withApps(
-    report,
-    probes.map((probe) => measureApp(probe, times)),
-  );
+  const apps = probes.map((probe) => measureApp(probe, times));
+  return withApps(report, apps);
 }
 
-/** Builds the report of a drill that injected no fault. `missing` lists the reasons as sentences. */
-export function buildNotRunReport(
-  plan: DrillPlan,
-  stack: string,
-  recorder: DrillRecorder,
-  missing: readonly string[],
-): DrillReport {
-  const nothing = { stopped: false, meddled: false, healed: true, healingMs: null, systems: [] };
-  const { verdict, why } = judgeDrill({ ...nothing, missing });
-  const timeline = recorder.timeline();
-  return {
-    ...reportHeaderOf({ plan, stack, recorder }),
-    injectedAt: null,
-    healed: true,
-    systems: [],
-    timeline,
-    verdict,
-    why,
-  };
-}
+type DrillRun = Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>;
+
+/** Builds the report of a drill that injected no fault. */
+export const buildNotRunReport = (run: DrillRun, reasons: readonly DrillReason[]): DrillReport => ({
+  ...reportHeaderOf(run),
+  injectedAt: null,
+  healed: true,
+  systems: [],
+  timeline: run.recorder.timeline(),
+  verdict: 'not-run',
+  why: joinSentences(reasonTexts(reasons)),
+  codes: reasonCodes(reasons),
+});
 
 /** Builds the report of an aborted drill: not run if nothing was injected, else inconclusive, or failed if not healed. */
-export function buildAbortedReport(
-  plan: DrillPlan,
-  stack: string,
-  recorder: DrillRecorder,
-  { why, healed }: { readonly why: string; readonly healed: boolean },
-): DrillReport {
-  const report = buildNotRunReport(plan, stack, recorder, [why]);
-  const injectedAt = recorder.injectedAt();
-  if (injectedAt === null && healed) return report;
-  return {
-    ...report,
-    injectedAt: injectedAt === null ? null : new Date(toEpochMs(injectedAt)).toISOString(),
-    healed,
-    verdict: healed ? 'inconclusive' : 'failed',
-    why: healed ? report.why : `Not everything is healed. ${report.why}`,
-  };
+export function buildAbortedReport(run: DrillRun, reason: DrillReason, healed: boolean): DrillReport {
+  const report = buildNotRunReport(run, healed ? [reason] : [notHealedReason, reason]);
+  const at = run.recorder.injectedAt();
+  if (at === null && healed) return report;
+  const injectedAt = at === null ? null : new Date(toEpochMs(at)).toISOString();
+  return { ...report, injectedAt, healed, verdict: healed ? 'inconclusive' : 'failed' };
 }
 
-function reportHeaderOf({ plan, stack, recorder }: Pick<DrillRunData, 'plan' | 'stack' | 'recorder'>) {
+function reportHeaderOf({ plan, stack, recorder }: DrillRun) {
   return {
     schema: 1,
     drill: plan.drill.id,
@@ -150,7 +128,7 @@ function measure(
 ): { readonly result: Result; readonly measurement: Measurement } {
   const { system } = ledger;
   const expects = plan.drill.expects[system];
-  if (expects === undefined) throw new Error(`${plan.drill.id} expects nothing of ${system}`);
+  if (expects === undefined) throw new Error(`${plan.drill.id} has no expectation for ${system}`);
   const attempts = ledger.attempts();
   const to = Math.max(injectedAt, writtenUntil);
   const fitful = plan.breaks.every(({ fault }) => isNetworkFault(fault));
@@ -178,5 +156,5 @@ function measure(
   return { result, measurement: { ...result, expects, survivedMs, stopsByMs, fitful, full, stalledMs } };
 }
 
-const unpredicted: Prediction = { minMs: 0, maxMs: 0, boundMs: 0, why: 'nothing was predicted' };
+const unpredicted: Prediction = { minMs: 0, maxMs: 0, boundMs: 0, why: 'no prediction is available' };
 const round = (ms: number | null): number | null => (ms === null ? null : Math.round(ms));

@@ -1,4 +1,4 @@
-import type { WriteAttempt, WriteCounts, WriteLane } from '../../systems/kit/drills/types.ts';
+import type { SystemResult, WriteAttempt, WriteCounts, WriteLane } from '../../systems/kit/drills/types.ts';
 
 type History = {
   readonly attempts: readonly WriteAttempt[];
@@ -18,12 +18,7 @@ export type WriteTally = {
   readonly outageMs: number | null;
   /** When writes recovered, in monotonic ms; null if they did not recover or the time is unknown. */
   readonly writableAt: number | null;
-  readonly writes: WriteCounts & {
-    readonly lost: number | null;
-    readonly unexpected: number | null;
-    readonly recovered: number | null;
-    readonly viaOldPrimary: WriteCounts;
-  };
+  readonly writes: Omit<SystemResult['writes'], 'durability'>;
   readonly lost: readonly { readonly id: string; readonly member: string; readonly ackedAt: number }[];
   readonly twoPrimariesMs: number;
 };
@@ -36,23 +31,13 @@ type Ack = { readonly id: string; readonly member: string; readonly at: number }
  * was read but was never attempted or definitely failed. Without a final read, these counts and the outage are null,
  * and any acknowledgement counts as writable, durable or not.
  */
-export function tallyWrites({
-  attempts,
-  read,
-  injectedAt,
-  from,
-  to,
-  perSecond = 20,
-  fitful = false,
-}: History): WriteTally {
+export function tallyWrites(history: History): WriteTally {
+  const { attempts, read, injectedAt, from, to, perSecond = 20, fitful = false } = history;
   const acks = acksOf(attempts);
   const lost = read === null ? [] : acks.filter(({ id }) => !read.has(id));
   const durable = read === null ? acks : acks.filter(({ id }) => read.has(id));
   const gaps = gapsBetween(durable, to).filter(({ end }) => end >= (injectedAt ?? from));
-  const longest = gaps.reduce<Gap | null>(
-    (longestSoFar, gap) => (longestSoFar === null || length(gap) > length(longestSoFar) ? gap : longestSoFar),
-    null,
-  );
+  const longest = gaps.toSorted((a, b) => length(b) - length(a))[0] ?? null;
   const stopped =
     longest !== null && length(longest) > toleratedGapMs(perSecond) && (longest.open || !fitful) ? longest : null;
   return {
@@ -136,8 +121,8 @@ function splitBrainMs(acks: readonly Ack[], injectedAt: number | null): number {
     members.slice(index + 1).map((successor) => {
       const first = acks.find(({ member }) => member === successor)?.at ?? 0;
       const last = acks.findLast(({ member }) => member === successor)?.at ?? 0;
-      const zombie = acks.findLast(({ member, at }) => member === old && at > first && at < last);
-      return zombie === undefined ? 0 : zombie.at - first;
+      const staleAck = acks.findLast(({ member, at }) => member === old && at > first && at < last);
+      return staleAck === undefined ? 0 : staleAck.at - first;
     }),
   );
   return Math.max(0, ...overlaps);

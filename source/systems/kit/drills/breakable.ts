@@ -10,16 +10,16 @@ export type DrillSupport = {
   /** The drills that inject a fault into this system, even if other systems are affected too. */
   readonly drills: readonly DrillDefinition[];
   /** Returns messages about anything, besides a verdict that is not ok, that blocks drills involving this system. */
-  readonly obstacles?: (seen: StackState) => readonly string[];
+  readonly obstacles?: (state: StackState) => readonly string[];
   /** Adapts a drill of any system to the live stack. Must be idempotent. */
-  readonly adapt?: (drill: Drill, seen: StackState, facts: DrillFacts) => Drill;
+  readonly adapt?: (drill: Drill, state: StackState, facts: DrillFacts) => Drill;
   /** Inputs for predictions. `facts` come from containers; `lastFacts` change fast and are read just before injection. */
   readonly facts?: (containers: readonly ContainerDetails[]) => Partial<DrillFacts>;
   readonly lastFacts?: (access: readonly Access[]) => Promise<Partial<DrillFacts>>;
   /** For a system that accepts writes: predicts the time from injection to the first durable write. */
-  readonly predict?: (question: PredictionInput) => Prediction;
+  readonly predict?: (input: PredictionInput) => Prediction;
   /** For drills that block writes until healed: ms from injection until writes have stopped. Immediately if omitted. */
-  readonly stopsByMs?: (seen: StackState) => number;
+  readonly stopsByMs?: (state: StackState) => number;
 };
 
 /** `missing` is the message that explains what to do if no member has the role. */

@@ -43,10 +43,6 @@ export function holdDownMs(plan: Timed): number {
 export function watchdogDelayMs(plan: DrillPlan): number {
   const { hold } = plan.drill;
   if (hold === 'recovered') return lastFaultOffsetMs(plan) + holdDownMs(plan) + watchdogGraceMs;
-  return (
-    lastFaultOffsetMs(plan) +
-    longestPredictionMs(plan) +
-    (hold === 'none' ? longestWaitMs(plan) : hold.ms) +
-    watchdogGraceMs
-  );
+  const holdMs = hold === 'none' ? longestWaitMs(plan) : hold.ms;
+  return lastFaultOffsetMs(plan) + longestPredictionMs(plan) + holdMs + watchdogGraceMs;
 }

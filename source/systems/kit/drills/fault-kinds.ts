@@ -3,12 +3,7 @@ import type { Fault, Undo } from './types.ts';
 
 /** Whether the fault makes the member unavailable until it is undone. */
 export const makesUnavailable = ({ kind }: Fault): boolean =>
-  kind === 'kill' ||
-  kind === 'stop' ||
-  kind === 'restart' ||
-  kind === 'pause' ||
-  kind === 'partition' ||
-  kind === 'isolate';
+  ['kill', 'stop', 'restart', 'pause', 'partition', 'isolate'].includes(kind);
 
 /** Whether the fault degrades a member's network without disconnecting it. */
 export const isNetworkFault = ({ kind }: Fault): boolean => kind === 'delay' || kind === 'loss' || kind === 'rate';

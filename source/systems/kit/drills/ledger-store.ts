@@ -48,6 +48,6 @@ export const finalReadTimeoutMs = 15_000;
 /** Finds the connection details of a ledger member. @throws StackError if there is no member of that name */
 export function ledgerAccessOf(access: readonly Access[], member: string): Access {
   const memberAccess = access.find((one) => one.member.name === member);
-  if (memberAccess === undefined) throw new StackError('unreachable', `${member} cannot be written to from here`);
+  if (memberAccess === undefined) throw new StackError('unreachable', `cannot write to ${member}: it is not reachable`);
   return memberAccess;
 }

@@ -27,9 +27,9 @@ restore() {
       $variant -w 5 -C $hook -j $chain 2>/dev/null || jumps="$jumps-I $hook 1 -j $chain
 "
     done
-    said=$(printf '*filter\\n:%s - [0:0]\\n%s%sCOMMIT\\n' "$chain" "$rules" "$jumps" | $variant-restore -w 5 --noflush 2>&1) && return 0
+    output=$(printf '*filter\\n:%s - [0:0]\\n%s%sCOMMIT\\n' "$chain" "$rules" "$jumps" | $variant-restore -w 5 --noflush 2>&1) && return 0
   done
-  echo "$said"
+  echo "$output"
   return 1
 }
 ipv4='iptables-nft iptables-legacy'
@@ -52,16 +52,14 @@ export function cutScript(peers: readonly PeerAddress[]): string {
   const macs = [...new Set(peers.flatMap(({ mac }) => mac ?? []))];
   const wrong =
     addresses.find((address) => !isIPv4(address) && !isIPv6(address)) ?? macs.find((mac) => !macPattern.test(mac));
-  if (wrong !== undefined) throw new StackError('internal', `${wrong} is no address`);
+  if (wrong !== undefined) throw new StackError('internal', `invalid address "${wrong}"`);
   const restore = (variants: string, some: readonly string[]) => {
     const rules = dropRules(some);
     return some.length === 0 ? 'true' : `restore ${cutChain} "$${variants}" '${inChain(cutChain, rules)}'`;
   };
   const [four, six] = [restore('ipv4', addresses.filter(isIPv4)), restore('ipv6', addresses.filter(isIPv6))];
-  const macRules = inChain(
-    macChain,
-    macs.map((mac) => `-m mac --mac-source ${mac} -j DROP`),
-  );
+  const macDrops = macs.map((mac) => `-m mac --mac-source ${mac} -j DROP`);
+  const macRules = inChain(macChain, macDrops);
   // On a kernel without xt_mac, only the IP address rules apply.
   const macScript = macs.length === 0 ? '' : `restore ${macChain} "$ipv4" '${macRules}' INPUT >/dev/null; `;
   return `${scriptPrelude}${macScript}${four} && ${six} && applied`;
@@ -197,5 +195,5 @@ function inChain(chain: string, rules: readonly string[]): string {
 
 function requireInRange(value: number, min: number, max: number): number {
   if (value >= min && value <= max) return value;
-  throw new StackError('usage', `${value} is not between ${min} and ${max}`);
+  throw new StackError('usage.out-of-range', `fault parameter ${value} must be between ${min} and ${max}`);
 }

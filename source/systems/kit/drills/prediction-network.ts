@@ -12,11 +12,11 @@ export function predictNetworkFaults(broken: readonly FaultedMember[], waits: st
   const faults = broken.map(({ fault }) => fault).filter(isNetworkFault);
   if (faults.length === 0) return null;
   if (faults.some(({ kind }) => kind === 'loss')) {
-    const text = `${waits} that are lost are sent again after 0.2 s, then after twice as long each time; 3 s for four in a row`;
+    const text = `lost ${waits} are retransmitted after 0.2 s, doubling each time; four losses in a row take 3 s`;
     return predictionOf([predictionStep(0, fourRetransmitsMs, text)]);
   }
   const worst = Math.max(...faults.map(connectDelayMs));
-  const why = `every member stays where it is; ${waits} come late`;
+  const why = `no failover is expected; ${waits} are only delayed`;
   return worst <= maxTolerableDelayMs ? predictNoDowntime(why) : predictionOf([predictionStep(0, worst, why)]);
 }
 

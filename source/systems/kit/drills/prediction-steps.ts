@@ -22,15 +22,11 @@ export function predictionOf(steps: readonly PredictionStep[]): Prediction {
     minMs: sum((one) => one.minMs),
     maxMs: Math.floor(Math.min(boundMs * 1.5, boundMs + clientAllowanceMs)),
     boundMs,
-    why: steps
-      .map((one) => one.text)
-      .filter((text) => text !== '')
-      .join('; '),
+    why: steps.flatMap(({ text }) => text || []).join('; '),
     ...(steps.some(({ isHealing }) => isHealing) ? { untilHealed: true } : {}),
   };
 }
 
-/** A prediction of no downtime. */
 export const predictNoDowntime = (why: string): Prediction => ({ minMs: 0, maxMs: 0, boundMs: 0, why });
 
 /** Formats a time or range in seconds with at most one decimal: `18–20 s`, `0.5 s`, `20 s`. */
@@ -39,12 +35,7 @@ export function formatSecondsRange(minMs: number, maxMs: number = minMs): string
   return from === to ? `${from} s` : `${from}–${to} s`;
 }
 
-/** A fault and the member that it affects. */
-export type FaultedMember = {
-  readonly fault: Fault;
-  readonly name: string;
-  readonly system: SystemName;
-};
+export type FaultedMember = { readonly fault: Fault; readonly name: string; readonly system: SystemName };
 
 export type PredictionInput = {
   readonly broken: readonly FaultedMember[];
@@ -56,10 +47,8 @@ export type PredictionInput = {
 /** The step that covers holding the fault and then undoing it. */
 export function healingStep({ hold, broken }: PredictionInput): PredictionStep {
   const holdMs = typeof hold === 'object' ? hold.ms : 0;
-  const slow = broken.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
-  const text = holdMs === 0 ? 'until it is mended' : `it is left so for ${formatSecondsRange(holdMs)}`;
-  const healing = slow
-    ? predictionStep(holdMs, holdMs + 5000, `${text} and started again within 5 s`)
-    : predictionStep(holdMs, holdMs + 1500, `${text} and mended within 1.5 s`);
-  return { ...healing, isHealing: true };
+  const needsStart = broken.some(({ fault }) => fault.kind === 'kill' || fault.kind === 'stop');
+  const held = holdMs === 0 ? 'the fault stays until healing' : `the fault is held for ${formatSecondsRange(holdMs)}`;
+  const text = `${held}, then ${needsStart ? 'the restart takes up to 5 s' : 'undoing it takes up to 1.5 s'}`;
+  return { ...predictionStep(holdMs, holdMs + (needsStart ? 5000 : 1500), text), isHealing: true };
 }

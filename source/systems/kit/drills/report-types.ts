@@ -3,6 +3,9 @@ import type { ClientRemedy } from '../sessions.ts';
 import type { WriteCounts } from './ledger-types.ts';
 import type { DrillPlan, MeasuredSystem, Prediction } from './types.ts';
 
+/** Why a drill failed, was inconclusive or could not run. `code` is stable; each is listed in manual/codes.md. */
+export type DrillReason = { readonly code: string; readonly text: string };
+
 /** An event during a drill, from any source. `at` is monotonic ms. */
 export type DrillMoment = { readonly at: number; readonly source: string; readonly text: string };
 
@@ -36,21 +39,12 @@ export type SystemResult = {
   readonly phases: Phases;
   /** Downtime: the longest gap between surviving acknowledged writes; null if none survived or the final read failed. */
   readonly outageMs: number | null;
-  readonly writes: {
-    readonly attempted: number;
-    readonly acked: number;
-    readonly failed: number;
-    readonly indeterminate: number;
+  readonly writes: WriteCounts & {
     /** Data loss: the number of acknowledged writes that are missing; null if there was no final read. */
     readonly lost: number | null;
     readonly unexpected: number | null;
     readonly recovered: number | null;
-    readonly viaOldPrimary: {
-      readonly attempted: number;
-      readonly acked: number;
-      readonly failed: number;
-      readonly indeterminate: number;
-    };
+    readonly viaOldPrimary: WriteCounts;
     readonly durability: string;
   };
   /** The first 100 lost writes. Times are relative to the injection. */
@@ -63,6 +57,8 @@ export type SystemResult = {
   readonly asPredicted: boolean | null;
   /** The expectations that were not met; empty if the system passed. */
   readonly failures: readonly string[];
+  /** The code of each entry of `failures`. Reports of version 0.1.0 have no codes, here or elsewhere. */
+  readonly failureCodes?: readonly string[];
   readonly lane: WriteLane;
 };
 
@@ -90,14 +86,16 @@ export type AppResult = {
   readonly backMs: number | null;
   /** How long it stayed down after its databases were writable again; null if unknown or if there was no outage. */
   readonly ownMs: number | null;
-  /** The application's last error. */
+  /** The application's last error, and its code. */
   readonly why: string | null;
+  readonly code?: string;
   /** The last successful response before the final run of failures, from injection; absent if it ended healthy. */
   readonly failingSinceMs?: number;
   /** Why those failures do not count against the application: its database was failing too, or the drill was stopped. */
   readonly excused?: 'database' | 'stopped';
   /** The drill file limits that the application exceeded; absent if none. */
   readonly brokenLimits?: readonly string[];
+  readonly brokenLimitCodes?: readonly string[];
 };
 
 /** The load of the machine that ran paws-top, in the busiest five seconds of a drill. It never changes the verdict. */
@@ -138,6 +136,8 @@ export type DrillReport = {
   readonly timeline: readonly { readonly atMs: number; readonly source: string; readonly text: string }[];
   readonly verdict: DrillVerdict;
   readonly why: string;
+  /** The codes of the problems in `why`, in the same order; empty if the drill passed. */
+  readonly codes?: readonly string[];
 };
 
 export type DrillStage = 'preparing' | 'writing' | 'breaking' | 'recovering' | 'healing' | 'reading' | 'done';

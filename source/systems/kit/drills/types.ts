@@ -51,7 +51,7 @@ export type Expectation = {
 
 export type Drill = {
   readonly id: string;
-  /** Two or three words. */
+  /** A short name of two or three words, for menus. */
   readonly label: string;
   /** One sentence describing the fault and its target. */
   readonly does: string;
@@ -98,6 +98,7 @@ export type DrillPlan = {
   readonly tolerance: Readonly<Partial<Record<SystemName, number>>>;
   /** Messages about unmet preconditions; empty if the drill can run. */
   readonly missing: readonly string[];
+  readonly missingCodes?: readonly string[];
   /** The text typed to confirm: the target's name, the drill id for several targets, or the host for a remote engine. */
   readonly confirm: string;
 };
@@ -139,7 +140,7 @@ export type Undo =
       readonly name: string;
       readonly system: MeasuredSystem;
       readonly run: string;
-      /** As in `Ledger`. */
+      /** The database that holds the test writes, if they were sent through a proxy. */
       readonly database?: string;
     };
 
@@ -153,7 +154,7 @@ export type JournalEntry = {
   /** The engine's address. On a different engine, the containers would wrongly appear to be gone. */
   readonly engine?: string;
   readonly drill: string;
-  /** `pause of patroni2`. */
+  /** The fault and its target, such as `pause: patroni2`. */
   readonly what: string;
   readonly createdAt: number;
   /** When the watchdog undoes the fault. */
@@ -174,7 +175,7 @@ export type DrillMonitor = {
   /** Null until the first poll completes. */
   latest(): StackState | null;
   /** Resolves with the first state that satisfies the predicate, or with null on timeout. Rejects when aborted. */
-  until(fulfilled: (seen: StackState) => boolean, deadlineMs: number, signal?: AbortSignal): Promise<StackState | null>;
+  until(fulfilled: (state: StackState) => boolean, timeoutMs: number, signal?: AbortSignal): Promise<StackState | null>;
   /** Polls all members now. */
   refresh(): Promise<void>;
   stop(): Promise<void>;
@@ -196,7 +197,7 @@ export type DrillContext = {
 /** The drill interface used by the UI and the CLI. Only one drill runs at a time. */
 export type Drills = {
   /** Plans every drill for this state; cheap. Null until `refresh` has inspected the engine and the journal. */
-  plans(seen: StackState): readonly DrillPlan[] | null;
+  plans(state: StackState): readonly DrillPlan[] | null;
   refresh(): Promise<void>;
   readonly progress: {
     get(): DrillProgress | null;
