@@ -71,20 +71,20 @@ const leasePrediction: Prediction = {
   minMs: 18_000,
   maxMs: 24_000,
   boundMs: 24_000,
-  why: 'the lease of the dead leader has 18.0 to 20.0 s left (ttl 20 s, renewed every loop_wait 2 s); then a promotion of up to 4 s',
+  why: 'the lease of the dead leader expires after 18.0 to 20.0 s (ttl 20 s, renewed every loop_wait 2 s); promotion takes up to 4 s',
 };
 const switchPrediction: Prediction = {
   minMs: 200,
   maxMs: 2_500,
   boundMs: 2_500,
-  why: 'Sentinel promotes the replica with the best priority at once; the clients learn of it within one round of INFO',
+  why: 'Sentinel promotes the replica with the best priority at once; clients notice within one INFO poll',
 };
 
 /** The leader is killed: 20.6 s of downtime and no data loss. */
 export const patroniLeaderKill: DrillReport = {
   schema: 1,
   drill: 'patroni-leader-kill',
-  does: 'Kills the container of the Patroni leader (SIGKILL) and holds it down until another leads.',
+  does: 'Kills the container of the Patroni leader (SIGKILL) and keeps it down until a new leader is elected.',
   stack: 'paws',
   target: 'patroni2',
   fault: 'kill',
@@ -112,7 +112,7 @@ export const patroniLeaderKill: DrillReport = {
     { atMs: -3_012, source: 'drill', text: 'writes begin on patroni2' },
     { atMs: 0, source: 'docker', text: 'patroni2 killed (SIGKILL), exit code 137' },
     { atMs: 61, source: 'ledger', text: 'patroni2: connection lost (ECONNRESET)' },
-    { atMs: 18_912, source: 'etcd', text: 'leader key deleted: its lease has run out' },
+    { atMs: 18_912, source: 'etcd', text: 'leader key deleted: its lease expired' },
     { atMs: 19_340, source: 'etcd', text: 'patroni3 holds the leader key' },
     { atMs: 20_648, source: 'ledger', text: 'first write acknowledged by patroni3' },
     { atMs: 21_655, source: 'drill', text: 'healing: patroni2 started' },
@@ -120,7 +120,8 @@ export const patroniLeaderKill: DrillReport = {
     { atMs: 33_100, source: 'drill', text: '249 ids read back from patroni3: none is missing' },
   ],
   verdict: 'passed',
-  why: 'patroni writable after 20.6 s (target 60 s, predicted 18–24 s), no acknowledged write lost.',
+  why: 'patroni: writable after 20.6 s (target 60 s, predicted 18–24 s), no data loss.',
+  codes: [],
 };
 
 const split: Stretch = { fromMs: 800, toMs: 10_400, outcome: 'acked', perSlice: 4 };
@@ -128,7 +129,7 @@ const split: Stretch = { fromMs: 800, toMs: 10_400, outcome: 'acked', perSlice: 
 export const redisFailover: DrillReport = {
   schema: 1,
   drill: 'redis-failover',
-  does: 'Has Sentinel fail over the Redis master while it is healthy (SENTINEL FAILOVER).',
+  does: 'Makes Sentinel fail over the Redis master while it is healthy (SENTINEL FAILOVER).',
   stack: 'paws',
   target: 'redis1',
   fault: 'sentinel-failover',
@@ -169,14 +170,14 @@ export const redisFailover: DrillReport = {
     { atMs: 24_300, source: 'drill', text: '187 acknowledged ids are missing on redis2' },
   ],
   verdict: 'passed',
-  why: 'redis writable after 0.8 s (target 30 s, predicted 0.2–2.5 s), two members took writes for 9.6 s, 187 of 720 acknowledged writes lost (asynchronous; appendfsync everysec).',
+  why: 'redis: writable after 0.8 s (target 30 s, predicted 0.2–2.5 s), split brain for 9.6 s, 187 of 720 acknowledged writes lost (asynchronous; appendfsync everysec).',
 };
 
 /** The final read failed, so the data loss is unknown. */
 export const inconclusiveReport: DrillReport = {
   schema: 1,
   drill: 'patroni-leader-pause',
-  does: 'Freezes the container of the Patroni leader (SIGSTOP to every process) until another leads.',
+  does: 'Freezes the container of the Patroni leader (SIGSTOP to every process) until a new leader is elected.',
   stack: 'paws',
   target: 'patroni1',
   fault: 'pause',
@@ -210,21 +211,22 @@ export const inconclusiveReport: DrillReport = {
   timeline: [
     { atMs: -3_020, source: 'drill', text: 'writes begin on patroni1' },
     { atMs: 0, source: 'docker', text: 'patroni1 paused' },
-    { atMs: 19_204, source: 'etcd', text: 'leader key deleted: its lease has run out' },
+    { atMs: 19_204, source: 'etcd', text: 'leader key deleted: its lease expired' },
     { atMs: 19_800, source: 'etcd', text: 'patroni3 holds the leader key' },
     { atMs: 21_340, source: 'ledger', text: 'first write acknowledged by patroni3' },
     { atMs: 40_012, source: 'ledger', text: 'patroni3: connection refused' },
     { atMs: 152_000, source: 'drill', text: 'final read: no member of patroni is writable after 120 s' },
   ],
   verdict: 'inconclusive',
-  why: 'patroni: nobody could read back what was written, so what was lost is not known.',
+  why: 'patroni: data loss is unknown: the test writes were not read back.',
+  codes: ['drill.loss-unknown'],
 };
 
 /** A precondition was not met, so the drill did not run. */
 export const notRunReport: DrillReport = {
   schema: 1,
   drill: 'etcd-leader-kill',
-  does: 'Kills the container of the etcd leader (SIGKILL) and holds it down until another leads.',
+  does: 'Kills the container of the etcd leader (SIGKILL) and keeps it down until a new leader is elected.',
   stack: 'paws',
   target: 'etcd2',
   fault: 'kill',
@@ -236,6 +238,7 @@ export const notRunReport: DrillReport = {
   timeline: [],
   verdict: 'not-run',
   why: 'etcd3 is missing: one more lost member would cost the quorum.',
+  codes: ['precondition.unhealthy'],
 };
 
 /** Three systems fail at once: etcd meets its target, Patroni recovers later than predicted, Redis loses a few writes. */
@@ -287,7 +290,7 @@ export const cascade: DrillReport = {
     ),
     systemResult(
       'etcd',
-      { minMs: 0, maxMs: 0, boundMs: 0, why: 'a follower is lost and the majority stays: writes go on' },
+      { minMs: 0, maxMs: 0, boundMs: 0, why: 'etcd keeps its quorum without one follower, so writes continue' },
       {
         lane: lane(-3_000, 40_000, [{ fromMs: 0, toMs: 200, outcome: 'failed', perSlice: 1 }]),
         phases: { detectedMs: 22, electedMs: null, writableMs: 148, redundantMs: 24_800 },
@@ -305,14 +308,14 @@ export const cascade: DrillReport = {
     { atMs: 2_240, source: 'sentinel1', text: '+odown master paws redis1 #quorum 2/2' },
     { atMs: 3_012, source: 'sentinel3', text: '+promoted-slave redis3' },
     { atMs: 3_318, source: 'ledger', text: 'first write acknowledged by redis3' },
-    { atMs: 19_730, source: 'etcd', text: 'leader key deleted: its lease has run out' },
+    { atMs: 19_730, source: 'etcd', text: 'leader key deleted: its lease expired' },
     { atMs: 25_410, source: 'etcd', text: 'patroni3 holds the leader key' },
     { atMs: 27_118, source: 'ledger', text: 'first write acknowledged by patroni3' },
     { atMs: 28_120, source: 'drill', text: 'healing: etcd1, patroni2 and redis1 started' },
     { atMs: 34_902, source: 'watch', text: 'every member is back' },
   ],
   verdict: 'passed',
-  why: 'patroni writable after 27.1 s, predicted 18–24 s: either the stack or the model is wrong; no acknowledged write lost. redis writable after 3.3 s (target 30 s, predicted 2–5.5 s), 2 of 794 acknowledged writes lost (asynchronous; appendfsync everysec). etcd: writes went on (longest gap 196 ms), no acknowledged write lost.',
+  why: 'patroni: writable after 27.1 s (outside the predicted 18–24 s), no data loss. redis: writable after 3.3 s (target 30 s, predicted 2–5.5 s), 2 of 794 acknowledged writes lost (asynchronous; appendfsync everysec). etcd: no downtime (longest gap 196 ms), no data loss.',
 };
 
 /** Writes recover later than the target, and the old leader keeps the leader key. */
@@ -331,12 +334,14 @@ export const failed: DrillReport = {
     leaderAfter: 'patroni2',
     asPredicted: false,
     failures: [
-      'patroni writable 71.3 s after the fault, target 60 s',
-      'patroni: a new leader was expected, but patroni2 leads as before',
+      'patroni: writes resumed only 71.3 s after the fault (target 60 s)',
+      'patroni: a new leader was expected, but patroni2 is still the leader',
     ],
+    failureCodes: ['drill.slow-recovery', 'drill.leader-unchanged'],
   })),
   verdict: 'failed',
-  why: 'patroni writable 71.3 s after the fault, target 60 s. patroni: a new leader was expected, but patroni2 leads as before. Not everything is healed.',
+  why: 'patroni: writes resumed only 71.3 s after the fault (target 60 s). patroni: a new leader was expected, but patroni2 is still the leader. The stack is not fully healed.',
+  codes: ['drill.slow-recovery', 'drill.leader-unchanged', 'drill.not-healed'],
 };
 
 /** Repeated runs of the same drill with slightly different timings, newest last. */
@@ -357,7 +362,7 @@ export const repeatedRunReports: readonly DrillReport[] = [20_648, 19_420, 22_91
         phases: { ...result.phases, electedMs: writableMs - 1_300, writableMs, redundantMs: writableMs + 6_800 },
         outageMs: writableMs + 53,
       })),
-      why: `patroni writable after ${(writableMs / 1000).toFixed(1)} s (target 60 s, predicted 18–24 s), no acknowledged write lost.`,
+      why: `patroni: writable after ${(writableMs / 1000).toFixed(1)} s (target 60 s, predicted 18–24 s), no data loss.`,
     };
   },
 );
