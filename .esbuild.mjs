@@ -1,10 +1,10 @@
 /**
  * Bundles the command into dist/ and the backend application into compose/backend/dist/.
  *
- * dist/cli.js is a launcher which any old Node can parse; the rest is in dist/bundle/, one folder below the package as
- * the modules of source/ are, so that `new URL('../../compose/', import.meta.url)` means the same in both. The bundle is
- * split at every `import()`, so what isn't asked for isn't loaded; nothing is needed from node_modules at run time. What runs in
- * a thread of its own lies beside the rest under its own name, since it is started by its address.
+ * dist/cli.js is a launcher that any old Node.js can parse. The rest is in dist/bundle/, at the same depth as the modules
+ * in source/, so that `new URL('../../compose/', import.meta.url)` works in both. The bundle is split at every `import()`
+ * for lazy loading and needs nothing from node_modules at run time. Worker threads get their own entry points, because
+ * they are started by URL.
  */
 import { chmodSync, copyFileSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -13,25 +13,25 @@ import { build } from 'esbuild';
 
 process.chdir(import.meta.dirname);
 
-/** Packages that cannot be bundled, or that nobody here asks for, with what stands in for each. */
-const standIns = {
+/** Stubs for packages that are unused or cannot be bundled. */
+const stubs = {
   // Ink's developer tools, only with DEV=true.
   'react-devtools-core': 'export default {};',
-  // Native. docker-modem loads it at once, for ssh:// engines, which the ssh command reaches here.
+  // A native module. docker-modem always loads it for ssh:// engines, but paws-top uses the ssh command instead.
   ssh2: `exports.Client = class { constructor() { throw new Error('ssh2 is not bundled'); } };`,
 };
 
-/** dockerode's BuildKit session brings gRPC along (100 ms, 20 MB), and images are built by Compose. */
+/** dockerode's BuildKit session loads gRPC (100 ms, 20 MB) and is unused, because Compose builds the images. */
 const noBuildKit = /dockerode\/lib\/(session|buildkit)\.js$/;
 
-const bundling = {
+const patchPlugin = {
   name: 'bundling',
   setup({ onLoad, onResolve }) {
-    onResolve({ filter: new RegExp(`^(${Object.keys(standIns).join('|')})$`) }, ({ path }) => ({
+    onResolve({ filter: new RegExp(`^(${Object.keys(stubs).join('|')})$`) }, ({ path }) => ({
       path,
-      namespace: 'stand-in',
+      namespace: 'stub',
     }));
-    onLoad({ filter: /.*/, namespace: 'stand-in' }, ({ path }) => ({ contents: standIns[path] }));
+    onLoad({ filter: /.*/, namespace: 'stub' }, ({ path }) => ({ contents: stubs[path] }));
     onLoad({ filter: noBuildKit }, () => ({
       contents: `module.exports = () => { throw new Error('BuildKit sessions are not bundled'); };`,
     }));
@@ -39,13 +39,13 @@ const bundling = {
       namespace === 'width' ? undefined : { path: 'string-width', namespace: 'width' },
     );
     onLoad({ filter: /.*/, namespace: 'width' }, () => ({ contents: width, resolveDir: import.meta.dirname }));
-    // meow brings npm's rules for package.json along (20 ms), and gets a name from us.
+    // Skip meow's package.json normalization (20 ms); paws-top passes the name itself.
     onLoad({ filter: /meow\/build\/dependencies\.js$/ }, ({ path }) => ({
-      contents: replaced(path, 'var normalizeExports = requireNormalize();', 'var normalizeExports = () => {};'),
+      contents: patchFile(path, 'var normalizeExports = requireNormalize();', 'var normalizeExports = () => {};'),
     }));
-    // docker-modem formats every request at full depth for a debug line, whether that is printed or not.
+    // docker-modem formats every request at full depth for a debug message, even if debugging is off.
     onLoad({ filter: /docker-modem\/lib\/modem\.js$/ }, ({ path }) => ({
-      contents: replaced(path, "debug('Sending: %s',", "debug.enabled && debug('Sending: %s',"),
+      contents: patchFile(path, "debug('Sending: %s',", "debug.enabled && debug('Sending: %s',"),
     }));
     onLoad({ filter: /etcd3\/lib\/connection-pool\.js$/ }, ({ path }) => ({
       contents: withoutProtoFiles(path),
@@ -54,33 +54,33 @@ const bundling = {
 };
 
 /**
- * string-width makes V8 compile a list of all emoji, 50 ms of a start. Ink and its helpers, each with a copy of their own, ask for the
- * width of hardly anything but our own symbols.
+ * string-width makes V8 compile a pattern of all emoji, which adds 50 ms to startup. Ink and its dependencies each have a
+ * copy, but mostly measure paws-top's own symbols, so this wrapper loads it only for other text.
  */
 const width = `import { narrow } from './source/base/narrow.ts';
 export default (text, options) => (narrow.test(text) ? text.length : require('string-width').default(text, options));`;
 
-/** A package's file with one line of it changed, which must be there. */
-function replaced(path, line, by) {
+/** Returns a dependency's source with one line replaced. Throws if the line is not found. */
+function patchFile(path, line, replacement) {
   const code = readFileSync(path, 'utf8');
-  if (!code.includes(line)) throw new Error(`${path} is written in another way than this build knows`);
-  return code.replace(line, () => by);
+  if (!code.includes(line)) throw new Error(`cannot patch ${path}: the expected line was not found`);
+  return code.replace(line, () => replacement);
 }
 
-/** etcd3 reads its .proto files from beside itself, at every start. Here they are parsed now and come as JSON. */
+/** etcd3 loads its .proto files from disk on every start. This parses them at build time and inlines them as JSON. */
 function withoutProtoFiles(path) {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is etcd3's code
   const loading = '(0, proto_loader_1.loadSync)(`${__dirname}/../proto/rpc.proto`,';
   const requireBesideLoader = createRequire(createRequire(path).resolve('@grpc/proto-loader'));
   const { Root } = requireBesideLoader('protobufjs');
   const protocol = new Root().loadSync(`${dirname(path)}/../proto/rpc.proto`, { keepCase: true }).toJSON();
-  return replaced(path, loading, `(0, proto_loader_1.fromJSON)(${JSON.stringify(protocol)},`);
+  return patchFile(path, loading, `(0, proto_loader_1.fromJSON)(${JSON.stringify(protocol)},`);
 }
 
-/** What CommonJS packages expect to find in scope. */
+/** Defines the globals that CommonJS packages expect. */
 const commonJs = `import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url), __dirname = import.meta.dirname;`;
 
-/** Names are kept so that a stack trace says something; white space isn't, since V8 keeps the source in memory. */
+/** Names are kept for readable stack traces. Whitespace is removed, because V8 keeps the source in memory. */
 const common = {
   bundle: true,
   platform: 'node',
@@ -91,14 +91,14 @@ const common = {
   lineLimit: 160,
   legalComments: 'none',
   banner: { js: commonJs },
-  plugins: [bundling],
+  plugins: [patchPlugin],
   metafile: true,
   logLevel: 'warning',
 };
 
 const launcher = `#!/usr/bin/env node
 if (Number(process.versions.node.split('.')[0]) >= 22) {
-  // What V8 has compiled is kept in the temporary directory: 20 ms less a start.
+  // Caching V8's compiled code in the temporary directory saves 20 ms per start.
   import('node:module').then(({ enableCompileCache }) => {
     if (enableCompileCache) enableCompileCache();
     return import('./bundle/cli.js');
@@ -109,7 +109,7 @@ if (Number(process.versions.node.split('.')[0]) >= 22) {
 }
 `;
 
-/** The licences of what was bundled ask to go along with it. */
+/** Collects the licence texts of the bundled packages, which must be distributed with them. */
 function licences(metafiles) {
   const folders = new Set(
     metafiles.flatMap(({ inputs }) =>
@@ -137,14 +137,14 @@ const bundles = [
   }),
 ];
 if (existsSync('compose/backend/server.ts')) {
-  // Debian's nodejs, which the image has, is 20.
+  // The image has Debian's Node.js 20.
   const outfile = 'compose/backend/dist/server.mjs';
   bundles.push(build({ ...common, entryPoints: ['compose/backend/server.ts'], outfile, target: 'node20' }));
 }
-// esbuild has printed what is wrong.
+// esbuild has already printed the errors.
 const results = await Promise.all(bundles).catch(() => process.exit(1));
 const written = new Set(results.flatMap(({ metafile }) => Object.keys(metafile.outputs)));
-for (const file of globSync('dist/**/*.js')) if (!written.has(file)) rmSync(file); // a running one keeps what it may still load
+for (const file of globSync('dist/**/*.js')) if (!written.has(file)) rmSync(file); // not cleared first: a running process may load chunks
 writeFileSync('dist/THIRD-PARTY-LICENCES', licences(results.map(({ metafile }) => metafile)));
 copyFileSync('test/demo/demo.paws', 'dist/demo.paws');
 writeFileSync('dist/cli.js', launcher);

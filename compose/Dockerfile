@@ -1,16 +1,15 @@
-# All images of the stack, from one base and Debian's own packages, so they build for amd64 and arm64 alike.
-# Nothing here needs more than the classic builder: old engines and Podman build it too.
+# Builds all images of the stack from one base image and Debian packages, on both amd64 and arm64.
+# Only classic builder features are used, so old engines and Podman can build it too.
 #
-# How the images stay small: packages are unpacked in a throw-away stage (image/unpack); their files are laid over a
-# runtime layer which is the base without its package manager (image/trim).
-# All images share that runtime layer on disk.
+# To keep the images small, packages are unpacked in a temporary stage (image/unpack) and copied onto a shared runtime
+# layer, which is the base image without its package manager (image/trim).
 ARG BASE_IMAGE=debian:trixie-slim
 
 FROM ${BASE_IMAGE} AS debian
 ENV DEBIAN_FRONTEND=noninteractive
 COPY image/apt.conf /etc/apt/apt.conf.d/zz-paws
 COPY image/unpack image/trim image/add-bookworm /usr/local/sbin/
-# The users are made here, so that every image and volume agrees on the numbers.
+# Create all users here, so that every image and volume uses the same UIDs.
 RUN groupadd --gid 2379 etcd && useradd --uid 2379 --gid 2379 --no-create-home --home-dir /var/lib/etcd etcd \
  && groupadd --gid 5432 postgres && useradd --uid 5432 --gid 5432 --no-create-home --home-dir /var/lib/postgresql postgres \
  && groupadd --gid 6379 redis && useradd --uid 6379 --gid 6379 --no-create-home --home-dir /data redis \
@@ -53,7 +52,7 @@ USER postgres
 VOLUME /var/lib/postgresql
 CMD ["/etc/patroni/start"]
 
-# Redis, and Sentinel, which is the same program -----------------------------------------------------------------------
+# Redis and Sentinel, which are the same program -----------------------------------------------------------------------
 FROM debian AS redis-files
 RUN unpack redis-server redis-tools
 
@@ -88,14 +87,14 @@ COPY proxy/ /etc/paws/proxy/
 USER app
 CMD ["haproxy", "-W", "-db", "-f", "/etc/paws/proxy/haproxy.cfg"]
 
-# What a drill breaks a member's network with, from a short-lived container in that member's network namespace ---------
+# Network tools that drills run in a temporary container in a member's network namespace, to inject faults -------------
 FROM debian AS nettools-files
 RUN unpack iptables iproute2
 
 FROM runtime AS nettools
 COPY --from=nettools-files /out /
 
-# Prometheus and its exporters (observe.yaml). Last, since the classic builder makes every stage before its target ------
+# Prometheus and its exporters (observe.yaml). Keep last: the classic builder builds every stage before its target -----
 FROM debian AS observe-files
 RUN unpack prometheus prometheus-postgres-exporter prometheus-redis-exporter prometheus-pgbouncer-exporter
 

@@ -5,15 +5,17 @@
 #   full      everything, highly available
 #   proxy     full, with HAProxy and PgBouncer between applications and the database
 #
-# `paws-top up` provides the secrets; ports and the like have their defaults here and can be changed in .env.
-# Addresses are static: Sentinel resolves names when it reads its configuration and never again.
+# `paws-top up` provides the passwords. Ports and other settings have their defaults here and can be changed in .env.
+# Addresses are static, because Sentinel resolves names only once, when it reads its configuration.
 #
-# Volumes outlive a profile. What starts alone: two etcds of three; the last Patroni leader or its sync standby (any other
-# waits for ever, "not the healthiest node": start the members that /sync in etcd names as well, or all); beside
-# all three Sentinels the last Redis master, or a replica, which they promote after 15 s. Without them a replica stays one.
+# Volumes are kept when the profile changes. To start from existing data, each system needs at least:
+#   - etcd: two of the three members.
+#   - Patroni: the last leader or its synchronous standby. Any other member waits forever ("not the healthiest node");
+#     also start the members named in the /sync key in etcd, or all of them.
+#   - Redis: the last master, or a replica plus all three Sentinels, which promote it after 15 s.
 #
-# No service may depend on one that not all of its profiles have: Compose hashes depends_on, and would recreate the
-# container at every change of profile.
+# A service may depend only on services that are in all of its profiles. Compose hashes depends_on, and would otherwise
+# recreate the container on every profile change.
 name: ${PAWS_PROJECT:-paws}
 
 x-service: &service
@@ -21,14 +23,14 @@ x-service: &service
   restart: unless-stopped
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Only one service per image declares the build; the others must not look for that image anywhere else.
+  # Only one service per image declares the build; the others must not try to pull that image.
   pull_policy: never
   logging: &logging
     driver: json-file
     options: { max-size: 5m, max-file: "2" }
 
-# A check asks for a minute, or until it fails (image/health says why): hence the long timeout. The interval is the pause
-# between two checks, and before the first; an engine before 25 knows no start_interval.
+# One health check polls for a minute or until it fails (see image/health), hence the long timeout. The interval is the
+# pause between checks and before the first one; Docker supports start_interval only since version 25.
 x-health: &health
   interval: 2s
   timeout: 90s
@@ -44,8 +46,8 @@ x-etcd: &etcd
   profiles: [minimal, backend, full, proxy]
   labels: { paws-top.system: etcd }
   mem_limit: 192m
-  # A leader hands over within a second. Where all stop at once nobody is left to take over, and etcd would wait 7 s for
-  # that; everything acknowledged is on disk by then.
+  # A leader hands over within a second. If all members stop at once, none can take over and etcd would wait 7 s in vain.
+  # All acknowledged writes are already on disk.
   stop_grace_period: 2s
   healthcheck:
     <<: *health
@@ -57,7 +59,7 @@ x-etcd-env: &etcd-env
   ETCD_LISTEN_PEER_URLS: http://0.0.0.0:2380
   ETCD_INITIAL_CLUSTER_TOKEN: paws
   ETCD_INITIAL_CLUSTER: etcd1=http://${PAWS_SUBNET_PREFIX:-172.28}.1.1:2380,etcd2=http://${PAWS_SUBNET_PREFIX:-172.28}.1.2:2380,etcd3=http://${PAWS_SUBNET_PREFIX:-172.28}.1.3:2380
-  # Patroni writes every few seconds for ever: keep an hour of history, and snapshots small.
+  # Patroni writes every few seconds, so keep only an hour of history and keep snapshots small.
   ETCD_AUTO_COMPACTION_RETENTION: "1"
   ETCD_SNAPSHOT_COUNT: "5000"
   ETCD_QUOTA_BACKEND_BYTES: "268435456"
@@ -69,9 +71,9 @@ x-patroni: &patroni
   profiles: [full, proxy]
   labels: { paws-top.system: patroni }
   mem_limit: 384m
-  # A leader hands over before it stops, and that takes a checkpoint.
+  # A leader hands over before it stops, which requires a checkpoint.
   stop_grace_period: 30s
-  # For the order of stopping: the leader releases its key while there is an etcd to release it in.
+  # Sets the shutdown order: etcd must still be running when the leader releases its key.
   depends_on: [etcd1, etcd2, etcd3]
   healthcheck:
     <<: *health
@@ -283,7 +285,7 @@ services:
     labels: { paws-top.system: backend }
     hostname: backend
     mem_limit: 192m
-    # For the order of stopping only: it waits for its databases by itself.
+    # Only sets the shutdown order. At startup, the application waits for its databases itself.
     depends_on: [patroni1, redis1]
     environment:
       PORT: "8080"
@@ -295,7 +297,7 @@ services:
       REDIS_PASSWORD: ${PAWS_REDIS_PASSWORD:?run paws-top up}
       SENTINEL_HOSTS: *sentinel-hosts
       MASTER_NAME: paws
-      # Requests per second that the application sends itself; 0 = none.
+      # Background load in requests per second; 0 disables it.
       TRAFFIC_RATE: ${PAWS_BACKEND_RATE:-2}
     networks: { paws: { ipv4_address: "${PAWS_SUBNET_PREFIX:-172.28}.4.1" } }
     ports: ["127.0.0.1:${PAWS_BACKEND_PORT:-8080}:8080"]

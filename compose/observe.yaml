@@ -1,5 +1,5 @@
-# What `paws-top up --observe` starts beside any profile of compose.yaml. It is a project of its own on the stack's network,
-# so it counts for no verdict, no drill breaks it, and it stays when the profile changes.
+# The services that `paws-top up --observe` adds to any profile of compose.yaml. They form a separate project on the
+# stack's network, so they do not affect the verdict, are not targeted by drills, and survive a profile change.
 name: ${PAWS_PROJECT:-paws}-observe
 
 x-service: &service
@@ -14,7 +14,7 @@ x-service: &service
   logging:
     driver: json-file
     options: { max-size: 5m, max-file: "2" }
-  # The engine forgets the name of a container that does not run, and would ask the world for it.
+  # The engine's DNS forgets stopped containers and would forward their names to an external resolver.
   extra_hosts:
     - etcd1:${PAWS_SUBNET_PREFIX:-172.28}.1.1
     - etcd2:${PAWS_SUBNET_PREFIX:-172.28}.1.2
@@ -92,12 +92,12 @@ services:
     profiles: [grafana]
     mem_limit: 512m
     environment:
-      # Whoever reaches the port may look, and nobody can log in.
+      # Anyone who can reach the port has read-only access. Logging in is disabled.
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_AUTH_DISABLE_LOGIN_FORM: "true"
       GF_AUTH_BASIC_ENABLED: "false"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/paws/dashboards/overview.json
-      # It calls nobody.
+      # Disable all outbound requests.
       GF_ANALYTICS_REPORTING_ENABLED: "false"
       GF_ANALYTICS_CHECK_FOR_UPDATES: "false"
       GF_ANALYTICS_CHECK_FOR_PLUGIN_UPDATES: "false"

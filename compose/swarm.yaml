@@ -1,12 +1,12 @@
-# The profile `full` for Docker Swarm: a member of each system on each of three nodes. README.md says how it is deployed.
+# The `full` profile for Docker Swarm: three nodes, each with one member of every system. See README.md for deployment.
 #
-# Where it differs from compose.yaml:
-#   - Members go by names, since a task gets a new address each time.
-#   - Each is held to its node by a label, since that is where its volume is.
-#   - There are no health checks: Swarm's DNS would name a task only once it is healthy, and members need each other for that.
-#   - Swarm cannot keep a port to the loopback, and this etcd asks for no password. So only Patroni's REST is published: it
-#     closes each connection, and would cost an exec for each question.
-#   - Images are given by id, which no node tries to pull.
+# Differences from compose.yaml:
+#   - Members are addressed by name, because every new task gets a new address.
+#   - A label pins each member to the node that has its volume.
+#   - There are no health checks: Swarm's DNS lists only healthy tasks, and members need each other to become healthy.
+#   - Swarm cannot bind a port to loopback only, and this etcd has no password. Therefore only Patroni's REST API is
+#     published: it closes every connection, so tunnelling would cost an exec per request.
+#   - Images are referenced by ID, so that no node tries to pull them.
 version: "3.8"
 
 x-service: &service
@@ -16,7 +16,7 @@ x-service: &service
     driver: json-file
     options: { max-size: 5m, max-file: "2" }
 
-# Virtual addresses would hide who talks to whom. The delays are longer than a failover, so that a drill gets to see one.
+# Virtual IPs would hide which member a client uses. Restart delays are longer than a failover, so that drills can observe one.
 x-deploy: &deploy
   endpoint_mode: dnsrr
   restart_policy: { delay: 10s }
@@ -219,7 +219,7 @@ services:
 configs:
   sentinel: { file: swarm-sentinel.conf }
 
-# Not the names that Compose gives: its data has the members' static addresses in it.
+# These names differ from the Compose volumes, whose data contains the members' static addresses.
 volumes:
   swarm-etcd1:
   swarm-etcd2:

@@ -1,6 +1,6 @@
-# The members of every profile are listed, so that the profile may change: those that it lacks are down, and no rule minds that.
+# Lists the members of all profiles, so that the profile can change. Absent members show as down, which triggers no alert.
 global:
-  # A failover takes some 20 s.
+  # A failover takes about 20 s.
   scrape_interval: 5s
   scrape_timeout: 4s
   evaluation_interval: 2s
@@ -17,7 +17,7 @@ scrape_configs:
     static_configs: [{ targets: ["etcd1:2379", "etcd2:2379", "etcd3:2379"] }]
     relabel_configs:
       - &member { source_labels: [__address__], regex: "(.*):.*", target_label: member }
-    # A series for each method and each code that it might ever answer with.
+    # Drop the gRPC metrics, which have a series for every combination of method and status code.
     metric_relabel_configs: [{ source_labels: [__name__], regex: grpc_server_.*, action: drop }]
 
   - job_name: patroni
@@ -25,7 +25,7 @@ scrape_configs:
     relabel_configs: [*member]
 
   - job_name: postgres
-    # The exporter logs in anew for each scrape, and PostgreSQL starts a process for each login.
+    # The exporter opens a new connection for each scrape, and PostgreSQL starts a process for each connection.
     scrape_interval: 15s
     metrics_path: /probe
     static_configs: [{ targets: ["patroni1:5432", "patroni2:5432", "patroni3:5432"] }]

@@ -1,4 +1,4 @@
-# Each rule is a figure and, last, a comparison: the figure alone has data on a healthy stack, and can be drawn.
+# Each rule is a value followed by a comparison. Without the comparison, it has data on a healthy stack and can be graphed.
 groups:
   - name: paws-top
     rules:
@@ -8,35 +8,35 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: etcd has no quorum
-          description: No member of etcd knows a leader. Patroni cannot renew its lock, and demotes its primary.
+          description: No etcd member has a leader. Patroni cannot renew its leader lock and will demote its primary.
 
       - alert: NoWritableLeader
         expr: paws_top_writable == 0
         for: 4s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.system }} takes no writes"
-          description: Nobody leads, or the leader acknowledges no write. paws-top status says why.
+          summary: "{{ $labels.system }} does not accept writes"
+          description: There is no leader, or the leader does not acknowledge writes. Run paws-top status for the reason.
 
       - alert: CannotLoseOneMore
-        # A single member was never meant to be redundant.
+        # Ignore single-member clusters, which are not meant to be redundant.
         expr: (paws_top_tolerance_members and paws_top_members > 1) == 0
         for: 10s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.system }} cannot lose one more member"
-          description: The next member that fails may leave nobody to take writes. Bring back those that are missing.
+          summary: "{{ $labels.system }} cannot lose another member"
+          description: If another member fails, writes may stop. Restore the missing members.
 
       - alert: ReplicaNotStreaming
-        # Without a leader there is nothing to stream, which NoWritableLeader tells.
+        # Without a leader there is nothing to stream from; NoWritableLeader covers that case.
         expr: >-
           ((patroni_postgres_streaming and patroni_replica == 1 and on () patroni_primary == 1)
           or (redis_master_link_up and on () redis_instance_info{role="master"})) == 0
         for: 20s
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.member }} does not stream from its leader"
-          description: It runs as a replica but receives nothing, so it falls behind and cannot take over.
+          summary: "{{ $labels.member }} is not streaming from its leader"
+          description: The replica is running but receives no changes, so it falls behind and cannot take over.
 
       - alert: SlotHoldsWal
         # Half of max_slot_wal_keep_size (patroni/patroni.yml).
@@ -44,19 +44,19 @@ groups:
         for: 20s
         labels: { severity: warning }
         annotations:
-          summary: "the slot {{ $labels.slot_name }} holds {{ $value | humanize1024 }}B of WAL on {{ $labels.member }}"
-          description: Its reader is away or slow. At 256 MiB the slot is given up, and the reader needs a new copy.
+          summary: "replication slot {{ $labels.slot_name }} retains {{ $value | humanize1024 }}B of WAL on {{ $labels.member }}"
+          description: The slot's consumer is disconnected or slow. At 256 MiB the slot is invalidated, and the consumer must be reinitialised.
 
       - alert: ProxyOnWrongLeader
         expr: (haproxy_server_status{proxy="primary",state="UP"} * on (member) (1 - patroni_primary)) == 1
         for: 12s
         labels: { severity: critical }
         annotations:
-          summary: "HAProxy sends writes to {{ $labels.member }}, which does not lead"
-          description: Writes through the proxy fail as read-only. Look at the check of its backend primary.
+          summary: "HAProxy sends writes to {{ $labels.member }}, which is not the leader"
+          description: Writes through the proxy fail with read-only errors. Review the health check of HAProxy's "primary" backend.
 
       - alert: ApplicationFailing
-        # The share of its requests that fail or hang; all of them where it has stopped answering in the last ten minutes.
+        # The fraction of requests that fail or hang. It is 1 if the application stopped responding in the last ten minutes.
         expr: >-
           ((1 - max(up{job="backend"} == 0 and max_over_time(up{job="backend"}[10m]) == 1)
           and on () paws_top_stack_info{profile!="minimal"})
@@ -65,12 +65,12 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value | humanizePercentage }} of the application's requests fail"
-          description: If its databases take writes, it may still hold connections to a former leader.
+          description: If the databases accept writes, the application may still be connected to a former leader.
 
       - alert: WatcherAway
         expr: up{job="paws-top"} == 0
         for: 30s
         labels: { severity: warning }
         annotations:
-          summary: paws-top metrics does not answer
-          description: NoWritableLeader and CannotLoseOneMore cannot fire without it. paws-top up --observe starts it again.
+          summary: the paws-top metrics exporter is not responding
+          description: NoWritableLeader and CannotLoseOneMore cannot fire without it. Run paws-top up --observe to restart it.

@@ -1,4 +1,4 @@
-# What all members share. Names, addresses and secrets come from the PATRONI_* environment (compose.yaml), which wins.
+# Settings shared by all members. Names, addresses and passwords come from PATRONI_* variables (compose.yaml), which override this file.
 scope: paws
 restapi:
   listen: 0.0.0.0:8008
@@ -7,19 +7,19 @@ log:
   dateformat: "%Y-%m-%d %H:%M:%S"
 
 bootstrap:
-  # Stored in etcd at the first start only; afterwards `patronictl edit-config` changes it.
+  # Stored in etcd on the first start only; change it afterwards with `patronictl edit-config`.
   dcs:
-    # A killed leader is replaced when its lease ends: 20 s is the least that Patroni accepts.
+    # A killed leader is replaced when its lease expires; 20 s is the minimum that Patroni accepts.
     # loop_wait + 2 * retry_timeout <= ttl must hold.
     ttl: 20
     loop_wait: 2
-    # Patroni waits for an etcd for a third of this. What that etcd has sent on to a leader that died gets no answer, so by the
-    # end the next one must know the new leader, which takes up to 2 s: else the leader of Patroni may be demoted with etcd's.
+    # Patroni waits a third of this for each etcd member. A request forwarded to a dead etcd leader gets no answer, so the
+    # next member must know the new leader by then (up to 2 s). Otherwise losing the etcd leader may demote Patroni's too.
     retry_timeout: 7
     maximum_lag_on_failover: 1048576
     # A crashed postgres is restarted in place; a start that takes longer than this becomes a failover.
     primary_start_timeout: 30
-    # No acknowledged write is lost when the leader dies; without any standby it still accepts writes.
+    # No acknowledged write is lost when the leader dies. Without any standby, the leader still accepts writes.
     synchronous_mode: true
     postgresql:
       use_pg_rewind: true
@@ -32,14 +32,14 @@ bootstrap:
         max_wal_size: 256MB
         min_wal_size: 48MB
         wal_keep_size: 64MB
-        # An absent member must not fill the disk with WAL kept for it.
+        # Limits the WAL kept for an absent member, so that it cannot fill the disk.
         max_slot_wal_keep_size: 256MB
-        # A standby that finds no stream looks again after this, 5 s by default.
+        # How long a standby waits before it retries streaming (default: 5 s).
         wal_retrieve_retry_interval: 1s
         max_wal_senders: 6
         max_replication_slots: 6
         max_worker_processes: 4
-        # The image leaves LLVM out, which is larger than all the rest of PostgreSQL.
+        # The image omits LLVM, which is larger than the rest of PostgreSQL.
         jit: "off"
         password_encryption: scram-sha-256
         log_checkpoints: "off"
@@ -57,7 +57,7 @@ postgresql:
   bin_dir: /usr/lib/postgresql/15/bin
   pgpass: /tmp/pgpass
   use_unix_socket: true
-  # Without this a copy waits for the next scheduled checkpoint, minutes away.
+  # Otherwise a base backup waits minutes for the next scheduled checkpoint.
   basebackup:
     - checkpoint: fast
   parameters:
