@@ -50,12 +50,12 @@ export function openActionJournal(options: ActionJournalOptions): ActionJournal 
       const messages = open.map(async (entry) =>
         (await isLeftBehind(entry, Date.now()))
           ? `a fault has not been undone yet (${entry.what}): run paws-top heal`
-          : `process ${entry.owner.pid} is changing the stack (${entry.what}): wait until it finishes`,
+          : `process ${entry.owner.pid} is changing the stack (${entry.what}): wait for it to finish`,
       );
       const known = users > 0 || open.some(({ owner }) => owner.pid === holder?.pid);
       return [
         ...(await Promise.all(messages)),
-        ...(holder === null || known ? [] : [`process ${holder.pid} is running a drill: wait until it finishes`]),
+        ...(holder === null || known ? [] : [`process ${holder.pid} is running a drill: wait for it to finish`]),
         ...unreadable,
       ];
     },
@@ -128,6 +128,6 @@ const defaultMaxMs = 3_600_000;
 async function acquireLock(folder: string): Promise<FileLock> {
   const lock = await withStateDir(folder, () => tryLock(folder));
   if ('release' in lock) return lock;
-  const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait until it finishes`;
-  throw new StackError('precondition.locked', message);
+  const message = `process ${lock.heldBy.pid} is running a drill or changing the stack: wait for it to finish`;
+  throw new StackError('precondition.busy', message);
 }

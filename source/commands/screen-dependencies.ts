@@ -1,3 +1,4 @@
+import type { EventCode } from '../base/events.ts';
 import type { Access } from '../engine/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import { createTimeTravel } from '../monitor/travel.ts';
@@ -141,17 +142,8 @@ async function createScreenActions(options: ScreenDependenciesOptions, drills: D
       const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
       // Mark the start of an action as the cause of the container events that follow.
       const mark = code === 'action.started' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
-      const closing = ends === undefined ? {} : { ends };
-      monitor.tell({
-        at: Date.now(),
-        source: 'paws-top',
-        system,
-        subject,
-        level,
-        code: actionCodes[level],
-        text,
-        ...mark,
-      });
+      const details = { code: code as EventCode, ...mark, ...(ends === undefined ? {} : { ends }) };
+      monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...details });
     },
     async open() {
       const { openActionDependencies } = await import('./action-dependencies.ts');
@@ -164,7 +156,7 @@ async function createScreenActions(options: ScreenDependenciesOptions, drills: D
     async obstacle(dependencies) {
       const drill = drills.progress.get();
       if (drill !== null && drill.stage !== 'done')
-        return `drill ${drill.plan.drill.id} is running: wait until it finishes`;
+        return `drill ${drill.plan.drill.id} is running: wait for it to finish`;
       return (await dependencies.unsettled())[0] ?? null;
     },
   });

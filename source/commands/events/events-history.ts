@@ -77,7 +77,7 @@ function pastDrillEvents(report: DrillReport, containers: readonly EventInput[])
   );
   const outcome = { ...drillOutcomeEvent(report), by };
   if (Number.isNaN(faultAt) || isCovered) return [outcome];
-  const text = injectedFaultText(report);
+  const text = sanitizeLine(`fault injected into ${target}: ${fault}`);
   return [{ ...common, at: faultAt, level: 'warning', code: 'drill.fault-injected', text }, outcome];
 }
 

@@ -27,7 +27,7 @@ export async function becomeWatcher(
   if (project === undefined) throw new StackError('usage.missing-flag', 'metrics --observe requires --project');
   const lock = await tryLock(lockOf(env, project));
   if ('heldBy' in lock)
-    throw new StackError('precondition.locked', `metrics --observe is already running as process ${lock.heldBy.pid}`);
+    throw new StackError('precondition.busy', `metrics --observe is already running as process ${lock.heldBy.pid}`);
   const orphaned = new AbortController();
   const timer = setTimeout(() => orphaned.abort(), orphanedMs);
   store.subscribe(() => {
