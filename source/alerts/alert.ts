@@ -24,13 +24,16 @@ export type Alert = {
   /** The worst level since the last notification, and the reasons for it. */
   readonly peak: Level;
   readonly reasons: readonly string[];
+  /** Absent in alerts saved by older versions. */
+  readonly reasonCodes?: readonly string[];
   /** The level last sent to the receiver; null if nothing has been sent yet. */
   readonly told: Level | null;
-  readonly cause: { readonly text: string; readonly by: string | null; readonly at: number } | null;
+  readonly cause: (NonNullable<Incident['cause']> & { readonly at: number }) | null;
   readonly members: readonly string[];
   readonly outages: Readonly<Partial<Record<StackComponent, Outage>>>;
   /** How many times the problem has occurred. */
   readonly times: number;
+  /** Total time spent at a level other than ok. */
   readonly unwellMs: number;
   /** Time during the alert in which nothing was monitoring; durations may be overstated by up to this much. */
   readonly unwatchedMs: number;
@@ -76,7 +79,7 @@ export function updateAlerts(
     const reasons = all.filter(({ system }) => old.parts.includes(system));
     const alert = withIncidents(withReasons(old, reasons, now), state);
     const event = dueNotification(alert);
-    const current = event === 'updated' ? { ...alert, peak: alert.level, reasons: textsOf(reasons) } : alert;
+    const current = event === 'updated' ? { ...alert, peak: alert.level, ...reasonFields(reasons) } : alert;
     if (event !== null) news.push({ event, alert: current });
     if (event === 'opened' || event === 'updated') alerts.push({ ...current, told: current.peak });
     else if (!isOver(alert)) alerts.push(alert);
@@ -142,7 +145,10 @@ function withComponent(alerts: readonly Alert[], part: StackComponent, now: numb
   return [...alerts, newAlert];
 }
 
-const textsOf = (reasons: readonly Reason[]): readonly string[] => reasons.slice(0, maxReasons).map(({ text }) => text);
+function reasonFields(reasons: readonly Reason[]): Pick<Alert, 'reasons' | 'reasonCodes'> {
+  const first = reasons.slice(0, maxReasons);
+  return { reasons: first.map(({ text }) => text), reasonCodes: first.map(({ code, system }) => code ?? system) };
+}
 
 function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Alert {
   const level = worstLevelOf(reasons);
@@ -150,7 +156,7 @@ function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Ale
   const isPeak = levelRanks[level] > levelRanks[alert.peak] || (level === alert.peak && alert.told === null);
   return {
     ...alert,
-    ...(isPeak ? { peak: level, reasons: textsOf(reasons) } : {}),
+    ...(isPeak ? { peak: level, ...reasonFields(reasons) } : {}),
     seenAt: now,
     level,
     // If the clock was set back, that must not delay a notification that is due.
@@ -169,8 +175,8 @@ function withIncidents(alert: Alert, { incidents, report }: AlertInput): Alert {
   const outages = systemNames.flatMap((system) => {
     if (!alert.parts.includes(system)) return [];
     const writable = clustersIn(report, system).map((cluster) => isWritable(system, cluster.report));
-    const itsOwn = own.filter((incident) => incident.system === system);
-    const outage = outageAfter(alert.outages[system], writable, itsOwn, alert.seenAt);
+    const systemIncidents = own.filter((incident) => incident.system === system);
+    const outage = outageAfter(alert.outages[system], writable, systemIncidents, alert.seenAt);
     return outage.since === null && outage.longestMs === 0 ? [] : [[system, outage] as const];
   });
   return {
@@ -191,11 +197,11 @@ function outageAfter(
 ): Outage {
   const was = known?.since ?? null;
   const timed = incidents.flatMap(({ outageSince }) => outageSince ?? []);
-  const isOut = timed.length > 0 || writable.includes(false) || (was !== null && writable.includes(null));
-  const untimed = !isOut && was !== null && !incidents.some(({ from, outageMs }) => from <= was && outageMs !== 0);
+  const isOngoing = timed.length > 0 || writable.includes(false) || (was !== null && writable.includes(null));
+  const untimed = !isOngoing && was !== null && !incidents.some(({ from, outageMs }) => from <= was && outageMs !== 0);
   const lost = [known, ...incidents].flatMap((one) => one?.lostMs ?? []);
   return {
-    since: isOut ? Math.min(was ?? now, ...timed) : null,
+    since: isOngoing ? Math.min(was ?? now, ...timed) : null,
     longestMs: Math.max(known?.longestMs ?? 0, untimed ? now - was : 0, ...incidents.map((one) => one.outageMs ?? 0)),
     lostMs: lost.length === 0 ? null : Math.max(...lost),
   };

@@ -10,6 +10,8 @@ import type { HttpReceiver, Receiver } from './receivers.ts';
 /** A failed delivery. `why` never quotes the receiver's URL or free text from its response. `again` means retryable. */
 export type DeliveryFailure = { readonly why: string; readonly again: boolean; readonly afterMs?: number };
 
+type Delivery = Promise<DeliveryFailure | null>;
+
 export type DeliveryOptions = {
   readonly env: NodeJS.ProcessEnv;
   readonly deadlineMs: number;
@@ -18,26 +20,18 @@ export type DeliveryOptions = {
 };
 
 /** Makes one delivery attempt. Resolves with null if the receiver accepted the message. */
-export const deliver = (
-  receiver: Receiver,
-  message: AlertMessage,
-  attempt: DeliveryOptions,
-): Promise<DeliveryFailure | null> =>
-  receiver.kind === 'command' ? run(receiver.command, message, attempt) : post(receiver, message, attempt);
+export const deliver = (receiver: Receiver, message: AlertMessage, options: DeliveryOptions): Delivery =>
+  receiver.kind === 'command' ? run(receiver.command, message, options) : post(receiver, message, options);
 
 /** Maximum length of an error body to read; all of Slack's error codes are shorter. */
 const maxErrorLength = 100;
 
 /** Posts the message. Reads only the response status and headers, plus the error code in the body for Slack. */
-async function post(
-  receiver: HttpReceiver,
-  message: AlertMessage,
-  attempt: DeliveryOptions,
-): Promise<DeliveryFailure | null> {
+async function post(receiver: HttpReceiver, message: AlertMessage, options: DeliveryOptions): Delivery {
   const { kind, url, headers } = receiver;
   const target = new URL(url);
   const isTls = target.protocol === 'https:';
-  const proxy = findProxy(target, attempt.env);
+  const proxy = findProxy(target, options.env);
   if (proxy?.url === null) return { why: `${proxy.variable} is not a valid http:// or https:// URL`, again: true };
   const done = new AbortController();
   const agent = proxy === null ? false : await createProxyAgent(target, proxy.url, done.signal);
@@ -50,8 +44,8 @@ async function post(
       headers: { 'user-agent': 'paws-top', 'idempotency-key': message.id, ...body.headers, ...headers },
     });
     let isSent = false;
-    let onTimeout = () => end({ why: `no answer within ${attempt.deadlineMs / 1_000} s${route}`, again: !isSent });
-    const timer = setTimeout(() => onTimeout(), attempt.deadlineMs);
+    let onTimeout = () => end({ why: `no answer within ${options.deadlineMs / 1_000} s${route}`, again: !isSent });
+    const timer = setTimeout(() => onTimeout(), options.deadlineMs);
     function end(failure: DeliveryFailure | null): void {
       clearTimeout(timer);
       request.destroy();
@@ -84,17 +78,13 @@ async function post(
     request.end(body.text, () => {
       if (request.destroyed) return;
       isSent = true;
-      attempt.onHanded();
+      options.onHanded();
     });
   });
 }
 
 /** Runs the notify command. The message goes through stdin and environment variables, never the command line. */
-function run(
-  command: string,
-  message: AlertMessage,
-  { env, deadlineMs, onHanded }: DeliveryOptions,
-): Promise<DeliveryFailure | null> {
+function run(command: string, message: AlertMessage, { env, deadlineMs, onHanded }: DeliveryOptions): Delivery {
   const { event, level, title, text } = message;
   return new Promise((resolve) => {
     const child = spawn(command, {
@@ -104,7 +94,7 @@ function run(
       env: { ...env, PAWS_EVENT: event, PAWS_LEVEL: level, PAWS_TITLE: title, PAWS_TEXT: text },
     });
     const timer = setTimeout(() => {
-      end({ why: `not done within ${deadlineMs / 1_000} s`, again: false });
+      end({ why: `timed out after ${deadlineMs / 1_000} s`, again: false });
       if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
     }, deadlineMs);
     function end(failure: DeliveryFailure | null): void {
@@ -112,8 +102,12 @@ function run(
       resolve(failure);
     }
     child.on('spawn', onHanded);
-    child.on('error', ({ code }: NodeJS.ErrnoException) => end({ why: code ?? 'not started', again: true }));
-    child.on('exit', (code, signal) => end(code === 0 ? null : { why: `exit ${code ?? signal}`, again: true }));
+    child.on('error', ({ code }: NodeJS.ErrnoException) =>
+      end({ why: `cannot start the command: ${code ?? 'unknown error'}`, again: true }),
+    );
+    child.on('exit', (code, signal) => {
+      end(code === 0 ? null : { why: code === null ? `killed by ${signal}` : `exit code ${code}`, again: true });
+    });
     child.stdin.on('error', () => {}); // the command does not have to read stdin
     child.stdin.end(`${JSON.stringify(message)}\n`);
   });

@@ -7,9 +7,8 @@ type Kind = HttpReceiver['kind'];
 /** The message is rejected or the URL is permanently gone (RFC 9110, 15.5). Retrying would delay later messages. */
 const permanent = [400, 410, 413, 415, 422];
 /**
- * Further statuses that are permanent for each service, because an operator must act. A self-hosted webhook or ntfy
- * server may return 404 during a deployment. Slack:
- * api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
+ * Statuses that need an operator's action, by service. A self-hosted webhook or ntfy server may return 404 during a
+ * deployment. Slack: api.slack.com/changelog/2016-05-17-changes-to-errors-for-incoming-webhooks.
  */
 const permanentAt: Readonly<Record<Kind, readonly number[]>> = {
   slack: [401, 403, 404],
@@ -56,7 +55,7 @@ type Response = {
 export function classifyResponse(kind: Kind, { status, retryAfter, body, route }: Response): DeliveryFailure | null {
   if (status < 300) return null;
   // Following a redirect would send the secret header to another URL.
-  if (status < 400) return { why: `HTTP ${status}, and redirects are not followed`, again: false };
+  if (status < 400) return { why: `HTTP ${status} (redirects are not followed)`, again: false };
   const code = body.trim();
   const slackCause = kind === 'slack' ? slackCauses.get(code) : undefined;
   if (slackCause !== undefined) return { why: `HTTP ${status} (${code}: ${slackCause})`, again: false };

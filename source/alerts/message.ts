@@ -18,8 +18,12 @@ export type AlertMessage = {
   readonly title: string;
   readonly text: string;
   readonly cause: string | null;
+  /** The code of the event that `cause` describes; null if unknown. */
+  readonly causeCode: string | null;
   readonly by: string | null;
   readonly reasons: readonly string[];
+  /** The codes of `reasons`, in the same order. Empty for an alert that an older version opened. */
+  readonly reasonCodes: readonly string[];
   readonly systems: readonly StackComponent[];
   readonly members: readonly string[];
   readonly from: string;
@@ -51,8 +55,10 @@ export function toAlertMessage({ event, alert }: AlertNotification, stack: strin
     stack: sanitize(stack),
     level: to === null ? alert.peak : 'ok',
     cause: cause === null ? null : sanitize(cause.text),
+    causeCode: cause?.code ?? null,
     by: cause?.by == null ? null : sanitize(cause.by),
     reasons: alert.reasons.map(sanitize),
+    reasonCodes: alert.reasonCodes ?? [],
     systems: alert.parts,
     members: alert.members.map(sanitize),
     from: iso(from),
@@ -79,7 +85,7 @@ function titleOf({ stack, systems, level, event, cause, by, reasons, durationMs 
     const why = (event === 'updated' ? null : caused) ?? reason;
     return `${stack}: ${level}${why === undefined ? '' : ` – ${why}`}`;
   }
-  const recovered = `${stack}: ${list(systems)} ok again after ${formatTimeSpan(durationMs)}`;
+  const recovered = `${stack}: ${list(systems)} recovered after ${formatTimeSpan(durationMs)}`;
   if (caused !== null) return `${recovered} – ${caused}`;
   return reason === undefined ? recovered : `${recovered} (was: ${headlineOf(reason)})`;
 }
@@ -96,14 +102,11 @@ function textOf({ event, reasons, outages, members, from, times, unwatchedMs }: 
   return [
     ...(event === 'closed' ? [] : reasons.filter((reason) => !title.endsWith(` – ${reason}`))),
     ...outages.map(({ system, ms, ongoing, lostMs }) => {
-      const lost =
-        lostMs === 0 ? ', no acknowledged write lost' : `, the writes of ${formatTimeSpan(lostMs ?? 0)} lost`;
+      const lost = lostMs === 0 ? ', no data loss' : `, data loss: ${formatTimeSpan(lostMs ?? 0)} of writes`;
       return `${system}: ${formatTimeSpan(ms)} without a ${writerRoleOf(system)}${ongoing ? ' so far' : lostMs === null ? '' : lost}`;
     }),
-    `Began ${from.slice(0, 19).replace('T', ' ')} UTC${members.length === 0 ? '' : `; concerns ${list(members)}`}.`,
-    ...(times > 1 ? [`It came ${times} times.`] : []),
-    ...(unwatchedMs > 0
-      ? [`Nobody watched for ${formatTimeSpan(unwatchedMs)}: times may be too long by up to that.`]
-      : []),
+    `Started at ${from.slice(0, 19).replace('T', ' ')} UTC${members.length === 0 ? '' : `; affects ${list(members)}`}.`,
+    ...(times > 1 ? [`The problem occurred ${times} times.`] : []),
+    ...(unwatchedMs > 0 ? [`Durations may include ${formatTimeSpan(unwatchedMs)} without monitoring.`] : []),
   ].join('\n');
 }

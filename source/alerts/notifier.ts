@@ -23,7 +23,7 @@ export type NotifierOptions = Pick<OutboxOptions, 'say'> & {
 };
 
 const outboxName = 'outbox.json';
-const deadlineMs = 30_000;
+const deliveryTimeoutMs = 30_000;
 const lockRetryMs = 1_000;
 /** Grace period after startup: on a busy machine the first responses are slow even though the stack is healthy. */
 const startupGraceMs = 10_000;
@@ -40,7 +40,7 @@ export async function notify(receiver: Receiver, options: NotifierOptions): Prom
   if (sender === null) return;
   const outbox = await openOutbox({
     path: join(sender.folder, outboxName),
-    send: (message, onHanded) => deliver(receiver, message, { env, deadlineMs, onHanded }),
+    send: (message, onHanded) => deliver(receiver, message, { env, deadlineMs: deliveryTimeoutMs, onHanded }),
     say,
   });
   let alerts: readonly Alert[] | null = null;
@@ -49,8 +49,8 @@ export async function notify(receiver: Receiver, options: NotifierOptions): Prom
   const evaluate = (): void => {
     const view = store.get();
     if (!isFirstPollComplete(view)) return;
-    const isUnsure = view.report.verdict.reasons.some(({ level }) => level === 'unknown');
-    if (alerts === null && isUnsure && performance.now() - startedAt < startupGraceMs) return;
+    const hasUnknown = view.report.verdict.reasons.some(({ level }) => level === 'unknown');
+    if (alerts === null && hasUnknown && performance.now() - startedAt < startupGraceMs) return;
     const now = view.snapshot.at;
     const before = alerts ?? outbox.left.map((alert) => resumeAlert(alert, now));
     const next = updateAlerts(before, view, now);
@@ -94,7 +94,10 @@ async function acquireSenderLock(
         return { stack, folder, lock };
       }
       if (!hasLoggedWait)
-        say(`process ${lock.heldBy.pid} notifies it already; this one takes over when that ends`, 'info');
+        say(
+          `process ${lock.heldBy.pid} is already sending these alerts; this process takes over when it exits`,
+          'info',
+        );
       hasLoggedWait = true;
     }
     await sleep(lockRetryMs, undefined, { signal }).catch(() => {}); // aborted

@@ -24,7 +24,7 @@ export type OutboxOptions = {
 };
 
 const maxQueued = 200;
-const pauseMs = { first: 1_000, most: 30_000, asked: 300_000 };
+const pauseMs = { first: 1_000, maxBackoff: 30_000, maxRetryAfter: 300_000 };
 /** A rejection arrives faster than this, so a receiver that takes longer is assumed to be processing the message. */
 const assumeAcceptedMs = 250;
 
@@ -43,7 +43,7 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
       const contents: OutboxFile = { version: 1, alerts, queue: queue.filter((one) => one !== inFlight) };
       const problem = await writePrivately(path, JSON.stringify(contents)).then(() => null, toProblem);
       // Keep sending from memory: alerts matter most when the disk is full.
-      if (problem !== null && !isUnsaved) say(`its queue is kept in memory only: ${problem.message}`, 'warning');
+      if (problem !== null && !isUnsaved) say(`cannot save the alert queue to disk: ${problem.message}`, 'warning');
       isUnsaved = problem !== null;
     });
     return saved;
@@ -76,12 +76,12 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
       await saved;
       const failure = await attempt(message);
       if (failure === null) say(`sent: ${message.title}`, 'info');
-      else if (!failure.again) say(`${failure.why}; not sent again: ${message.title}`, 'warning');
-      else if (failures === 0) say(`${failure.why}; its messages wait`, 'warning');
+      else if (!failure.again) say(`${failure.why}; alert will not be retried: ${message.title}`, 'warning');
+      else if (failures === 0) say(`${failure.why}; alerts are queued and will be retried`, 'warning');
       failures = failure?.again ? failures + 1 : 0;
       if (failures === 0) continue;
-      const backoffMs = Math.min(pauseMs.most, pauseMs.first * 2 ** (failures - 1));
-      const retryAfterMs = Math.min(pauseMs.asked, failure?.afterMs ?? 0);
+      const backoffMs = Math.min(pauseMs.maxBackoff, pauseMs.first * 2 ** (failures - 1));
+      const retryAfterMs = Math.min(pauseMs.maxRetryAfter, failure?.afterMs ?? 0);
       await sleep(Math.max(backoffMs, retryAfterMs), undefined, { signal }).catch(() => {}); // closed
     }
   }
@@ -91,7 +91,7 @@ export async function openOutbox({ path, send, say }: OutboxOptions): Promise<Ou
     left: alerts,
     keep(open, messages) {
       const all = [...queue, ...messages];
-      for (const { title } of all.slice(0, -maxQueued)) say(`too many messages wait; dropped: ${title}`, 'warning');
+      for (const { title } of all.slice(0, -maxQueued)) say(`the alert queue is full; dropped: ${title}`, 'warning');
       alerts = open;
       queue = all.slice(-maxQueued);
       void save();
@@ -114,7 +114,7 @@ async function read(path: string, say: OutboxOptions['say']): Promise<Omit<Outbo
     const { version, alerts, queue } = contents ?? {};
     if (version === 1 && Array.isArray(alerts) && Array.isArray(queue)) return { alerts, queue };
     await rename(path, `${path}.unread`);
-    say(`its queue is damaged or of a newer paws-top, and put aside as ${path}.unread`, 'warning');
+    say(`the alert queue is corrupt or was written by a newer paws-top; moved it to ${path}.unread`, 'warning');
   }
   return { alerts: [], queue: [] };
 }

@@ -19,24 +19,25 @@ export async function loadReceiver(
   fromFile: (kind: ReceiverKind) => Promise<unknown>,
 ): Promise<Receiver> {
   const variable = kind === 'command' ? 'PAWS_NOTIFY_COMMAND' : `PAWS_${kind.toUpperCase()}_URL`;
-  const usageError = (what: string): StackError => new StackError('usage', `--notify ${kind} ${what}`);
+  const invalid = (problem: string) => new StackError('usage.invalid-receiver', `--notify ${kind}: ${problem}`);
   const configured = env[variable] || (await fromFile(kind));
-  if (!configured) throw usageError(`needs ${variable}, or notify.${kind} in .paws-top.yaml`);
+  const missing = `--notify ${kind} requires ${variable}, or notify.${kind} in .paws-top.yaml`;
+  if (!configured) throw new StackError('usage.missing-receiver', missing);
   if (kind === 'command') {
-    if (typeof configured !== 'string') throw usageError('takes one line for the shell');
+    if (typeof configured !== 'string') throw invalid('expected a shell command as a single string');
     return { kind, command: configured };
   }
   const { url, header, ...others }: Record<string, unknown> =
     typeof configured === 'object' ? { ...configured } : { url: configured };
-  if (Object.keys(others).length > 0) throw usageError('takes a URL, or { url, header }');
+  if (Object.keys(others).length > 0) throw invalid('expected a URL or { url, header }');
   const parsed = typeof url === 'string' ? URL.parse(url) : null;
   if (parsed === null || !/^https?:$/.test(parsed.protocol))
-    throw usageError('takes a URL that begins with http:// or https://');
-  if (!isDecodable(`${parsed.username}:${parsed.password}`)) throw usageError('takes a % in a password as %25');
+    throw invalid('the URL must start with http:// or https://');
+  if (!isDecodable(`${parsed.username}:${parsed.password}`)) throw invalid("write % as %25 in the URL's password");
   const line = env[`PAWS_${kind.toUpperCase()}_HEADER`] || header;
   if (!line) return { kind, url: parsed.href, headers: {} };
   const [, name, value] = /^([\w-]+): *([ -~]+)$/.exec(String(line).trim()) ?? [];
-  if (name === undefined || value === undefined) throw usageError('takes a header as "Name: value", one line of ASCII');
+  if (name === undefined || value === undefined) throw invalid('the header must be "Name: value" on one ASCII line');
   return { kind, url: parsed.href, headers: { [name]: value } };
 }
 

@@ -1,8 +1,8 @@
 import { hostname } from 'node:os';
 import type { EventInput } from '../base/events.ts';
 import { elapsed, sanitizeLine } from '../base/format.ts';
-import type { SystemName as Name } from '../base/topology.ts';
-import { isAlive, type Owner, thisProcess } from '../drills/journal/owner.ts';
+import type { SystemName } from '../base/topology.ts';
+import { isAlive, thisProcess } from '../drills/journal/owner.ts';
 import type { Access } from '../engine/types.ts';
 import type { Snapshot } from '../stack/snapshot.ts';
 import type { System } from '../systems/system.ts';
@@ -24,31 +24,28 @@ export type Heartbeat = {
 export async function openHeartbeat(emit: (event: EventInput) => void): Promise<Heartbeat> {
   const owner = await thisProcess();
   const heartbeatName = `${hostname()}/${owner.pid}/${owner.startedAt}`;
-  const pulses = new Map<string, HeartbeatWriter>();
+  const writers = new Map<string, HeartbeatWriter>();
   for (const [system, { writes }] of Object.entries<System>(systems)) {
     const open = await writes?.beat?.();
     if (open === undefined) continue;
-    pulses.set(
-      system,
-      startHeartbeatWriter(open, heartbeatName, isAbandoned, (notice) => emit(eventOf(system, notice))),
-    );
+    const onNotice = (notice: HeartbeatNotice) => emit(eventOf(system as SystemName, notice));
+    writers.set(system, startHeartbeatWriter(open, heartbeatName, isAbandoned, onNotice));
   }
   return {
     follow(access) {
-      for (const [system, pulse] of pulses)
-        pulse.follow(access.filter((memberAccess) => isReachableMember(system, memberAccess)));
+      for (const [system, writer] of writers) writer.follow(access.filter((one) => isReachableMember(system, one)));
     },
     read: () =>
       Object.fromEntries(
-        [...pulses].flatMap(([system, pulse]) => {
-          const state = pulse.state();
+        [...writers].flatMap(([system, writer]) => {
+          const state = writer.state();
           if (state === null) return [];
           const { member, stoppedAt, why } = state;
           return [[system, { member, since: stoppedAt === null ? null : epochOf(stoppedAt), why }]];
         }),
       ),
     async close() {
-      await Promise.all([...pulses.values()].map((pulse) => pulse.close()));
+      await Promise.all([...writers.values()].map((writer) => writer.close()));
     },
   };
 }
@@ -63,36 +60,30 @@ const epochOf = (at: number): number => Math.round(Date.now() - performance.now(
 async function isAbandoned(name: string, value: number): Promise<boolean> {
   const [host, pid, startedAt = ''] = name.split('/');
   if (host !== hostname()) return Date.now() - value > remoteExpiryMs;
-  const owner: Owner = { pid: Number(pid), startedAt };
-  return !(await isAlive(owner));
+  return !(await isAlive({ pid: Number(pid), startedAt }));
 }
 
-function eventOf(system: string, notice: HeartbeatNotice): EventInput {
+function eventOf(system: SystemName, notice: HeartbeatNotice): EventInput {
   const { member } = notice;
-  const at = epochOf(notice.at);
-  const common = { at, source: 'paws-top', system: system as Name, subject: member } as const;
+  const common = { at: epochOf(notice.at), source: 'paws-top', system, subject: member } as const;
   const topic = `${system}.writable`;
-  switch (notice.kind) {
-    case 'forbidden':
-      return { ...common, level: 'warning', text: `no heartbeat: ${member} says ${sanitizeLine(notice.why)}` };
-    case 'stopped':
-      return {
-        ...common,
-        level: 'bad',
-        text: `no write is acknowledged: ${sanitizeLine(notice.why)}`,
-        fact: { topic, value: 'no' },
-      };
-    case 'back': {
-      const { outageMs, lostMs } = notice;
-      const lost = lostMs === 0 ? 'none that was acknowledged is lost' : `those of ${elapsed(lostMs)} before are lost`;
-      return {
-        ...common,
-        level: lostMs === 0 ? 'good' : 'bad',
-        text: `${member} acknowledges writes again after ${elapsed(outageMs)}; ${lost}`,
-        fact: { topic, value: 'yes' },
-        again: true,
-        lostMs,
-      };
-    }
+  if (notice.kind === 'forbidden') {
+    const text = `heartbeat disabled: ${member} denied the write: ${sanitizeLine(notice.why)}`;
+    return { ...common, code: `${system}.heartbeat-denied`, level: 'warning', text };
   }
+  if (notice.kind !== 'resumed') {
+    const text = `writes are not acknowledged: ${sanitizeLine(notice.why)}`;
+    return { ...common, code: `${system}.not-writable`, level: 'bad', text, fact: { topic, value: 'no' } };
+  }
+  const { outageMs, lostMs } = notice;
+  const loss = lostMs === 0 ? 'no data loss' : `data loss: ${elapsed(lostMs)} of acknowledged writes`;
+  return {
+    ...common,
+    code: `${system}.writable`,
+    level: lostMs === 0 ? 'good' : 'bad',
+    text: `${member} accepts writes again after ${elapsed(outageMs)}; ${loss}`,
+    fact: { topic, value: 'yes' },
+    again: true,
+    lostMs,
+  };
 }

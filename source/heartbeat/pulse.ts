@@ -24,16 +24,15 @@ const removeTimeoutMs = 500;
 
 /** An event detected by a heartbeat writer. Times are monotonic ms. */
 export type HeartbeatNotice =
-  | { readonly kind: 'stopped'; readonly at: number; readonly member: string; readonly why: string }
+  | { readonly kind: 'stopped' | 'forbidden'; readonly at: number; readonly member: string; readonly why: string }
   | {
-      readonly kind: 'back';
+      readonly kind: 'resumed';
       readonly at: number;
       readonly member: string;
       readonly outageMs: number;
       /** Data loss: the writes acknowledged in this period before the outage are gone. 0 if none was lost. */
       readonly lostMs: number;
-    }
-  | { readonly kind: 'forbidden'; readonly at: number; readonly member: string; readonly why: string };
+    };
 
 export type HeartbeatWriter = {
   follow(access: readonly Access[]): void;
@@ -43,16 +42,18 @@ export type HeartbeatWriter = {
   close(): Promise<void>;
 };
 
+/** `silent`: writes hang instead of failing. */
+type Outage = { readonly since: number; readonly why: string; readonly silent: boolean; isReported: boolean };
+
 type WriteTarget = {
-  readonly way: Access;
-  readonly key: string;
-  line: HeartbeatConnection | null;
+  readonly access: Access;
+  connection: HeartbeatConnection | null;
   /** True if the member confirmed on this connection that it accepts writes. */
-  writes: boolean;
-  beats: number;
+  isWritable: boolean;
+  writeCount: number;
   /** When the pending request started; null if there is none. */
-  askedAt: number | null;
-  asking: Promise<void>;
+  requestedAt: number | null;
+  request: Promise<void>;
 };
 
 /**
@@ -69,36 +70,36 @@ export function startHeartbeatWriter(
   let current: WriteTarget | null = null;
   let last: { readonly value: number; readonly member: string } | null = null;
   let first = 0;
-  let outage: { readonly since: number; readonly why: string; readonly silent: boolean; told: boolean } | null = null;
+  let outage: Outage | null = null;
   let misses = 0;
   let timer: NodeJS.Timeout | null = null;
   let isClosed = false;
 
-  const nameOf = (target: WriteTarget): string => target.way.member.name;
+  const nameOf = (target: WriteTarget): string => target.access.member.name;
 
   function drop(target: WriteTarget): void {
-    target.line?.close();
-    target.line = null;
-    target.writes = false;
-    target.beats = 0;
+    target.connection?.close();
+    target.connection = null;
+    target.isWritable = false;
+    target.writeCount = 0;
   }
 
   function beginOutage(since: number, why: string, silent = false): void {
     if (last === null) return;
     if (outage === null || (outage.silent && !silent))
-      outage = { since: outage?.since ?? since, why, silent, told: outage?.told ?? false };
+      outage = { since: outage?.since ?? since, why, silent, isReported: outage?.isReported ?? false };
   }
 
   function tick(): void {
     if (isClosed) return;
     const now = performance.now();
-    if (current !== null && current.askedAt === null) current.asking = attemptWrite(current);
-    else if (current?.askedAt != null && now - current.askedAt > silentMs * timeoutMultiplier()) {
-      beginOutage(current.askedAt, `${nameOf(current)} does not answer`, true);
+    if (current !== null && current.requestedAt === null) current.request = attemptWrite(current);
+    else if (current?.requestedAt != null && now - current.requestedAt > silentMs * timeoutMultiplier()) {
+      beginOutage(current.requestedAt, `${nameOf(current)} did not answer`, true);
     }
     if (current === null || outage !== null) {
       for (const target of targets.values())
-        if (target !== current && target.askedAt === null) target.asking = attemptWrite(target);
+        if (target !== current && target.requestedAt === null) target.request = attemptWrite(target);
     }
     if (outage !== null) reportOutageIfDue(now);
     misses = last === null ? misses + 1 : 0;
@@ -112,40 +113,41 @@ export function startHeartbeatWriter(
   }
 
   function reportOutageIfDue(now: number): void {
-    if (outage === null || outage.told || last === null) return;
+    if (outage === null || outage.isReported || last === null) return;
     if (now - outage.since < (outage.silent ? reportAfterMs.silent : reportAfterMs.refused) * timeoutMultiplier())
       return;
-    outage.told = true;
+    outage.isReported = true;
     notice({ kind: 'stopped', at: outage.since, member: last.member, why: outage.why });
   }
 
   async function attemptWrite(target: WriteTarget): Promise<void> {
     const startedAt = performance.now();
-    target.askedAt = startedAt;
-    if (target.line?.isDead() || target.beats >= writesPerConnection) drop(target);
-    const connection = target.line ?? connect(target);
+    target.requestedAt = startedAt;
+    if (target.connection?.isDead() || target.writeCount >= writesPerConnection) drop(target);
+    const connection = target.connection ?? connect(target);
     try {
-      if (!target.writes) target.writes = await withMemberTimeout(connection.check(), connectTimeoutMs, nameOf(target));
-      if (target.line !== connection) return; // the connection closed in the meantime
-      if (target.writes) await write(target, connection, startedAt);
-      else if (target === current) markFailed(target, startedAt, `${nameOf(target)} takes no writes`);
+      if (!target.isWritable)
+        target.isWritable = await withMemberTimeout(connection.check(), connectTimeoutMs, nameOf(target));
+      if (target.connection !== connection) return; // the connection closed in the meantime
+      if (target.isWritable) await write(target, connection, startedAt);
+      else if (target === current) markFailed(target, startedAt, `${nameOf(target)} does not accept writes`);
     } catch (error) {
-      if (target.line !== connection) return;
+      if (target.connection !== connection) return;
       drop(target);
       if (target === current) markFailed(target, startedAt, messageOf(error));
     } finally {
-      if (target.askedAt === startedAt) target.askedAt = null;
+      if (target.requestedAt === startedAt) target.requestedAt = null;
     }
   }
 
   function connect(target: WriteTarget): HeartbeatConnection {
-    const connection = open(target.way, name);
-    target.line = connection;
+    const connection = open(target.access, name);
+    target.connection = connection;
     connection.onEnd(() => {
-      if (target.line !== connection) return;
+      if (target.connection !== connection) return;
       drop(target);
-      target.askedAt = null;
-      if (target === current) markFailed(target, performance.now(), `${nameOf(target)} has ended the connection`);
+      target.requestedAt = null;
+      if (target === current) markFailed(target, performance.now(), `${nameOf(target)} closed the connection`);
     });
     return connection;
   }
@@ -154,17 +156,14 @@ export function startHeartbeatWriter(
     // The value increases within this process even if the clock is changed, and doubles as a timestamp.
     const value = Math.round(performance.timeOrigin + startedAt);
     const answer = await connection.write(value);
-    if (isClosed || target.line !== connection) return;
+    if (isClosed || target.connection !== connection) return;
     if (answer.outcome === 'acked') return acked(target, value, answer.before);
     if (answer.outcome === 'indeterminate') drop(target);
-    else if (answer.readOnly) target.writes = false;
-    if (answer.outcome === 'failed' && answer.forbidden) return forbid(target, answer);
-    if (target === current) markFailed(target, startedAt, answer.why);
-  }
-
-  function forbid(target: WriteTarget, { why }: { readonly why: string }): void {
-    notice({ kind: 'forbidden', at: performance.now(), member: nameOf(target), why });
-    end();
+    else if (answer.readOnly) target.isWritable = false;
+    if (answer.outcome === 'failed' && answer.forbidden) {
+      notice({ kind: 'forbidden', at: performance.now(), member: nameOf(target), why: answer.why });
+      end();
+    } else if (target === current) markFailed(target, startedAt, answer.why);
   }
 
   function markFailed(target: WriteTarget, since: number, why: string): void {
@@ -186,19 +185,19 @@ export function startHeartbeatWriter(
     outage = null;
     current = target;
     last = { value, member };
-    target.beats += 1;
-    for (const other of targets.values()) if (other !== target && other.askedAt === null) drop(other);
+    target.writeCount += 1;
+    for (const other of targets.values()) if (other !== target && other.requestedAt === null) drop(other);
     if (known === null) {
-      target.line?.sweep(isAbandoned).catch(() => undefined); // retried on the next start
+      target.connection?.sweep(isAbandoned).catch(() => undefined); // retried on the next start
       return;
     }
     // A value missing on the same member without an outage was deleted on purpose; that is not data loss.
     const mayLose = known.member !== member || ended !== null;
     const lostMs = mayLose && (before ?? 0) < known.value ? known.value - Math.max(before ?? 0, first) : 0;
     const outageMs = ended === null ? 0 : now - ended.since;
-    const late = ended !== null && !ended.told && !ended.silent && outageMs >= minOutageMs;
+    const late = ended !== null && !ended.isReported && !ended.silent && outageMs >= minOutageMs;
     if (late) notice({ kind: 'stopped', at: ended.since, member: known.member, why: ended.why });
-    if (late || ended?.told || lostMs > 0) notice({ kind: 'back', at: now, member, outageMs, lostMs });
+    if (late || ended?.isReported || lostMs > 0) notice({ kind: 'resumed', at: now, member, outageMs, lostMs });
   }
 
   function end(): void {
@@ -211,15 +210,12 @@ export function startHeartbeatWriter(
   return {
     follow(access) {
       if (isClosed) return;
-      const keys = new Set<string>();
-      for (const way of access) {
-        const key = JSON.stringify(way);
-        keys.add(key);
-        if (!targets.has(key))
-          targets.set(key, { way, key, line: null, writes: false, beats: 0, askedAt: null, asking: Promise.resolve() });
-      }
+      const wanted = new Map(access.map((one) => [JSON.stringify(one), one]));
+      const idle = { connection: null, isWritable: false, writeCount: 0, requestedAt: null };
+      for (const [key, one] of wanted)
+        if (!targets.has(key)) targets.set(key, { ...idle, access: one, request: Promise.resolve() });
       for (const [key, target] of targets) {
-        if (keys.has(key)) continue;
+        if (wanted.has(key)) continue;
         drop(target);
         targets.delete(key);
         if (target === current) current = null;
@@ -234,14 +230,14 @@ export function startHeartbeatWriter(
     },
     state() {
       if (last === null) return null;
-      return { member: last.member, stoppedAt: outage?.told ? outage.since : null, why: outage?.why ?? null };
+      return { member: last.member, stoppedAt: outage?.isReported ? outage.since : null, why: outage?.why ?? null };
     },
     async close() {
       isClosed = true;
       if (timer !== null) clearTimeout(timer);
       const own = current;
-      const removed = own?.asking.then(() => own.line?.remove());
-      if (removed !== undefined) await withMemberTimeout(removed, removeTimeoutMs, name).catch(() => undefined); // the next start cleans up
+      const removed = own?.request.then(() => own.connection?.remove());
+      if (removed) await withMemberTimeout(removed, removeTimeoutMs, name).catch(() => {}); // the next start cleans up
       end();
     },
   };

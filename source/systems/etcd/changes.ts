@@ -1,45 +1,51 @@
 import type { Fact } from '../../base/events.ts';
 import type { Difference } from '../../stack/differences.ts';
 import type { EtcdReport } from '../../stack/report.ts';
-import { createDifference, type DifferenceLevel, fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
+import { createDifference, fact, formatTransition, pairRowsByName } from '../kit/changes.ts';
 import type { FactMeaning } from '../system.ts';
 
 /** Lists changes of quorum, leader and alarms. */
 export function etcdChanges(old: EtcdReport, now: EtcdReport): Difference[] {
-  const change = (level: DifferenceLevel, text: string, subject: string | null = null) =>
-    createDifference('etcd', level, text, subject);
   const hasQuorum = (report: EtcdReport) => report.quorum.healthy >= report.quorum.needed;
   const isQuorumLost = (report: EtcdReport) => report.verdict === 'down' && !hasQuorum(report);
   const ratio = `${now.quorum.healthy}/${now.quorum.size}`;
-  const leaderFact = fact('etcd.leader', `${now.leader} term ${now.term ?? '?'}`);
   return [
-    ...(!isQuorumLost(old) && isQuorumLost(now) ? [change('bad', `quorum lost · ${ratio}`)] : []),
-    ...(isQuorumLost(old) && hasQuorum(now) ? [change('good', `quorum back · ${ratio}`)] : []),
-    ...(old.leader !== now.leader
-      ? [
-          now.leader === null
-            ? { ...change('bad', 'no leader'), ...fact('etcd.leader', null) }
-            : {
-                ...change('info', `${now.leader} leads · term ${formatTransition(old.term, now.term)}`, now.leader),
-                ...leaderFact,
-              },
-        ]
-      : now.term !== null && old.term !== null && now.term > old.term
-        ? [
-            {
-              ...change('info', `term ${formatTransition(old.term, now.term)}`),
-              ...(now.leader === null ? {} : leaderFact),
-            },
-          ]
-        : []),
-    ...pairRowsByName(old.members, now.members).flatMap(({ was, is }) => [
-      ...is.alarms
+    ...(!isQuorumLost(old) && isQuorumLost(now)
+      ? [createDifference('etcd.quorum-lost', 'bad', `quorum lost · ${ratio}`)]
+      : []),
+    ...(isQuorumLost(old) && hasQuorum(now)
+      ? [createDifference('etcd.quorum-restored', 'good', `quorum restored · ${ratio}`)]
+      : []),
+    ...leaderChanges(old, now),
+    ...pairRowsByName(old.members, now.members).flatMap(({ was, is: { name, alarms } }) => [
+      ...alarms
         .filter((alarm) => !was.alarms.includes(alarm))
-        .map((alarm) => change('bad', `${is.name} raised ${alarm}`, is.name)),
+        .map((alarm) => createDifference('etcd.alarm-raised', 'bad', `${name} raised the ${alarm} alarm`, name)),
       ...was.alarms
-        .filter((alarm) => !is.alarms.includes(alarm))
-        .map((alarm) => change('good', `${is.name} cleared ${alarm}`, is.name)),
+        .filter((alarm) => !alarms.includes(alarm))
+        .map((alarm) => createDifference('etcd.alarm-cleared', 'good', `${name} cleared the ${alarm} alarm`, name)),
     ]),
+  ];
+}
+
+function leaderChanges(old: EtcdReport, { leader, term }: EtcdReport): Difference[] {
+  const leaderFact = fact('etcd.leader', leader === null ? null : `${leader} term ${term ?? '?'}`);
+  const terms = `term ${formatTransition(old.term, term)}`;
+  if (leader !== old.leader) {
+    if (leader === null) return [{ ...createDifference('etcd.leader-lost', 'bad', 'no leader'), ...leaderFact }];
+    return [
+      {
+        ...createDifference('etcd.leader-changed', 'info', `${leader} is now leader · ${terms}`, leader),
+        ...leaderFact,
+      },
+    ];
+  }
+  if (term === null || old.term === null || term <= old.term) return [];
+  return [
+    {
+      ...createDifference('etcd.term-changed', 'info', `new election · ${terms}`),
+      ...(leader === null ? {} : leaderFact),
+    },
   ];
 }
 

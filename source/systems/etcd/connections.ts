@@ -8,6 +8,7 @@ import {
   localAddressesOf,
   type MemberAddress,
   networkAddressesOf,
+  type PasswordFormatter,
 } from '../kit/connection-parts.ts';
 import type { ConnectionString } from '../kit/console-types.ts';
 
@@ -15,32 +16,23 @@ export const etcdConnections: ConnectionStringsBuilder = (connections) => {
   const members = connectionsOfSystem('etcd', connections);
   return {
     here: variables('etcd', localAddressesOf(members), members),
-    inside: variables('in its network: etcd', networkAddressesOf(members, connections, 2_379), members),
+    inside: variables('inside the network: etcd', networkAddressesOf(members, connections, 2_379), members),
   };
 };
 
 /** Builds the etcdctl environment variables. Other clients take the same endpoints and find the leader themselves. */
-function variables(
-  title: string,
-  addresses: readonly MemberAddress[],
-  members: readonly Access[],
-): readonly ConnectionString[] {
+function variables(title: string, addresses: readonly MemberAddress[], members: readonly Access[]): ConnectionString[] {
   if (addresses.length === 0) return [];
   const scheme = members.some(({ tls }) => tls) ? 'https' : 'http';
   const { username, password: secret } = credentialsOf(members);
   const endpoints = addresses.map((address) => `${scheme}://${hostPort(address)}`).join(',');
-  return [
-    buildConnectionString(
-      title,
-      ['etcdctl'],
-      (password) => {
-        const user =
-          secret === null ? '' : ` ETCDCTL_USER=${shellQuote(username ?? 'root')}:${password(secret, shellQuote)}`;
-        return `ETCDCTL_ENDPOINTS=${shellQuote(endpoints)}${user}`;
-      },
-      `Put it before the command in a shell.${scheme === 'https' ? tlsNote : ''}`,
-    ),
-  ];
+  const format = (password: PasswordFormatter) => {
+    const user =
+      secret === null ? '' : ` ETCDCTL_USER=${shellQuote(username ?? 'root')}:${password(secret, shellQuote)}`;
+    return `ETCDCTL_ENDPOINTS=${shellQuote(endpoints)}${user}`;
+  };
+  const note = `Put these variables before the etcdctl command.${scheme === 'https' ? tlsNote : ''}`;
+  return [buildConnectionString(title, ['etcdctl'], format, note)];
 }
 
 const tlsNote =

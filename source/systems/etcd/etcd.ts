@@ -41,7 +41,7 @@ export const etcd: System<Etcd> = {
   doctor: async () => (await import('./doctor/doctor.ts')).examination,
   requests: {
     'etcd-move-leader': {
-      does: (member) => `Moves the leadership of etcd away from ${member}.`,
+      does: (member) => `Transfers etcd leadership away from ${member}.`,
       handsOver: true,
       run: async (_, { access }) => (await import('./actions/move-leader.ts')).moveEtcdLeader({ access, to: null }),
     },

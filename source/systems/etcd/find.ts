@@ -34,8 +34,7 @@ export const etcdDiscovery: Discovery = {
   certificates(config) {
     const { args } = config;
     const at = (name: string) => tlsSetting(config, name);
-    // A trusted CA file alone also makes etcd require client certificates (client/pkg/transport/listener.go,
-    // ServerConfig).
+    // A trusted CA file alone makes etcd require client certificates (client/pkg/transport/listener.go, ServerConfig).
     const requiresClientCert =
       at('trusted-ca-file') !== null ||
       args.some(isClientCertAuthFlag) ||
@@ -44,12 +43,8 @@ export const etcdDiscovery: Discovery = {
   },
   async serverFiles(config) {
     const cert = tlsSetting(config, 'cert-file');
-    return {
-      own:
-        cert === null
-          ? null
-          : { cert, clientCa: tlsSetting(config, 'trusted-ca-file') ?? config.env.ETCDCTL_CACERT ?? null },
-    };
+    const clientCa = tlsSetting(config, 'trusted-ca-file') ?? config.env.ETCDCTL_CACERT ?? null;
+    return { own: cert === null ? null : { cert, clientCa } };
   },
   door({ args, env, file }) {
     const listen =

@@ -1,5 +1,4 @@
-import type { Leadership } from '../kit/actions/operations.ts';
-import { describeDowntimeEnd } from '../kit/actions/operations.ts';
+import { describeDowntimeEnd, type Leadership } from '../kit/actions/operations.ts';
 import type { StackState } from '../kit/types.ts';
 
 export const etcdLeadership: Leadership = {
@@ -10,9 +9,9 @@ export const etcdLeadership: Leadership = {
       .flatMap(({ name }) => (without.includes(name) ? [] : [name])),
   stops: (leader, { away, heir }) =>
     heir
-      ? `${leader} leads etcd: another is elected within about a second; none is needed when leadership is moved before the ${away.verb}.`
-      : `${leader} leads etcd and nobody can take over: etcd takes no writes ${describeDowntimeEnd(away)}.`,
-  handsOver: 'leads etcd and hands over first: nobody notices.',
+      ? `${leader} is the etcd leader: electing a new one takes about 1 s, which you can avoid by switching over before you ${away.verb} it.`
+      : `${leader} is the etcd leader and no member can take over: etcd rejects writes ${describeDowntimeEnd(away)}.`,
+  handsOver: 'is the etcd leader and transfers leadership first, so clients are not affected.',
   literal: ({ candidate }, seen) => [
     `POST /v3/maintenance/transfer-leadership ${JSON.stringify({ targetID: idOf(candidate, seen) })}   # ${candidate}`,
   ],

@@ -11,8 +11,8 @@ export const operations: Operations = {
   breaks(left, { passing }, { report }) {
     const { size, needed } = report.etcd?.quorum ?? { size: 0, needed: 0 };
     if (left >= needed) return null;
-    const lost = size === 1 ? 'etcd has no other member' : `etcd loses its quorum (${left} of ${needed} needed)`;
-    return `${lost}${passing ? ' meanwhile' : ''}`;
+    const lost = size === 1 ? 'etcd has no other member' : `etcd loses its quorum (${left} left, ${needed} required)`;
+    return `${lost}${passing ? ' during the operation' : ''}`;
   },
   leadership: etcdLeadership,
   leaving: etcdScaleDown,

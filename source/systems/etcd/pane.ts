@@ -16,33 +16,31 @@ import {
 
 export const etcdPane: SystemPane = {
   title: 'etcd',
-  key: { label: 'etcd', help: 'The etcd members' },
+  key: { label: 'etcd', help: 'Go to the etcd pane' },
   usualLines: 4,
   present: (report) => report.etcd !== null,
   content(view, options) {
     const etcd = view.report.etcd;
     if (etcd === null) return { level: 'ok', facts: [], sections: [], empty: 'no etcd in this stack' };
-    const { quorum } = etcd;
+    const { healthy, size, needed } = etcd.quorum;
     const rows = applyFilter(options.filter, etcd.members, (row) => `${row.name} ${roleOf(row)} ${row.container}`);
     return {
       level: etcd.verdict,
       facts: [
-        span(
-          quorum.healthy >= quorum.needed
-            ? `quorum ${quorum.healthy}/${quorum.size}`
-            : `no quorum, ${quorum.healthy}/${quorum.size}`,
-          quorum.healthy >= quorum.needed ? 'plain' : 'bad',
-        ),
+        healthy >= needed ? span(`quorum ${healthy}/${size}`, 'plain') : span(`no quorum, ${healthy}/${size}`, 'bad'),
         span(etcd.leader === null ? 'no leader' : `leader ${sanitizeText(etcd.leader)}`),
         etcd.term === null ? null : span(`term ${etcd.term}`),
       ].filter((fact) => fact !== null),
       sections: [memberTable('etcd', { columns, rows }, view, options)],
-      empty: etcd.members.length === 0 ? 'no member is known' : 'no member matches',
+      empty: etcd.members.length === 0 ? 'no members found' : 'no member matches the filter',
     };
   },
 };
 
 const roleOf = (row: EtcdRow): string => (row.learner ? 'learner' : row.leader ? 'leader' : 'follower');
+
+const numeric = (field: 'term' | 'dbBytes' | 'lag' | 'raftIndex', format = count) =>
+  ({ kind: 'figure', cell: (row: EtcdRow) => format(row[field]), sort: (row: EtcdRow) => row[field] }) as const;
 
 const columns: readonly Column<EtcdRow>[] = [
   memberColumn((row) => row.leader && row.reading === 'ok'),
@@ -73,42 +71,10 @@ const columns: readonly Column<EtcdRow>[] = [
     cell: (row) => (row.alarms.length === 0 ? span('–', 'faint') : span(sanitizeText(row.alarms.join(' ')), 'bad')),
     sort: (row) => row.alarms.join(' '),
   },
-  {
-    id: 'term',
-    title: 'TERM',
-    kind: 'figure',
-    width: 4,
-    keep: 25,
-    cell: (row) => count(row.term),
-    sort: (row) => row.term,
-  },
-  {
-    id: 'db',
-    title: 'DB',
-    kind: 'figure',
-    width: 5,
-    keep: 50,
-    cell: (row) => bytes(row.dbBytes),
-    sort: (row) => row.dbBytes,
-  },
-  {
-    id: 'lag',
-    title: 'LAG',
-    kind: 'figure',
-    width: 4,
-    keep: 60,
-    cell: (row) => count(row.lag),
-    sort: (row) => row.lag,
-  },
-  {
-    id: 'raft',
-    title: 'RAFT',
-    kind: 'figure',
-    width: 8,
-    keep: 70,
-    cell: (row) => count(row.raftIndex),
-    sort: (row) => row.raftIndex,
-  },
+  { id: 'term', title: 'TERM', width: 4, keep: 25, ...numeric('term') },
+  { id: 'db', title: 'SIZE', width: 5, keep: 50, ...numeric('dbBytes', bytes) },
+  { id: 'lag', title: 'LAG', width: 4, keep: 60, ...numeric('lag') },
+  { id: 'raft', title: 'INDEX', width: 8, keep: 70, ...numeric('raftIndex') },
   latencyColumn(),
 ];
 
@@ -122,10 +88,8 @@ export const etcdPeerReports: PeerReports = ({ etcd }, self) => {
         (entry) => entry.memberId === own || memberAt(etcd ?? [], entry.name)?.name === self,
       );
       const id = own ?? peer?.memberId;
-      const leads = status?.leaderId !== null && status?.leaderId === id ? 'leader' : 'not the leader';
-      return [
-        row.name,
-        `${leads}${peer === undefined ? ', not in its member list' : peer.learner ? ', learner' : ', voter'}`,
-      ];
+      const role = status?.leaderId !== null && status?.leaderId === id ? 'leader' : 'not the leader';
+      const membership = peer === undefined ? 'not in its member list' : peer.learner ? 'learner' : 'voter';
+      return [row.name, `${role}, ${membership}`];
     });
 };

@@ -1,6 +1,6 @@
 import { bytes, count, list, plural, sanitizeLine } from '../../base/format.ts';
 import { worstLevelOf } from '../../base/levels.ts';
-import { memberReasons, createReason as reason } from '../../base/member-reasons.ts';
+import { createReason, memberReasons } from '../../base/member-reasons.ts';
 import { maxOrNull, memberAt, mostFrequent } from '../../base/members.ts';
 import {
   isKnownDown,
@@ -11,10 +11,12 @@ import {
 } from '../../base/presence.ts';
 import { majorityOf, spareVotes } from '../../base/tolerance.ts';
 import type { EtcdAlarm, EtcdPeer, EtcdProbeResult } from '../../base/usage.ts';
-import type { EtcdReport, EtcdRow, Level, Reason } from '../../stack/report.ts';
+import type { EtcdReport, EtcdRow, Reason, ReasonCode } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 
-type EtcdNode = MemberWithPresence<ProbedMember<EtcdProbeResult>>;
+type EtcdMember = ProbedMember<EtcdProbeResult>;
+type EtcdNode = MemberWithPresence<EtcdMember>;
+type MemberList = readonly EtcdPeer[] | null;
 
 /** A follower that lags by more entries needs a full snapshot (etcd DefaultSnapshotCatchUpEntries). */
 const maxLagEntries = 5000;
@@ -27,13 +29,13 @@ export function assessEtcd(
 ): { report: EtcdReport; quorum: QuorumState; reasons: readonly Reason[] } | null {
   if (snapshot.etcd === null || snapshot.etcd.length === 0) return null;
   const nodes = withPresence(snapshot.etcd, snapshot);
-  const roster = latestMemberList(nodes);
-  const voters = nodes.filter((node) => isVoter(node, roster));
-  const unknownVoters = (roster ?? []).filter((peer) => !peer.learner && nodeOf(peer, nodes) === null);
+  const peers = latestMemberList(nodes);
+  const voters = nodes.filter((node) => isVoter(node, peers));
+  const unknownVoters = (peers ?? []).filter((peer) => !peer.learner && memberOfPeer(peer, nodes) === null);
   const size = voters.length + unknownVoters.length;
   const needed = majorityOf(size);
   const agreed = agreedLeader(nodes);
-  const leader = agreed === null ? null : nameOf(agreed.leaderId, nodes, roster);
+  const leader = agreed === null ? null : nameOf(agreed.leaderId, nodes, peers);
   const healthy = voters.filter(
     (node) => node.presence === 'current' && agreed !== null && follows(node.reading.value, agreed),
   ).length;
@@ -41,40 +43,30 @@ export function assessEtcd(
   const alarms = raisedAlarms(nodes);
   const canLose = state === 'held' && alarms.length === 0 ? spareVotes(healthy, needed) : 0;
   const leaderNode = nodes.find((node) => node.name === leader);
-  const report: EtcdReport = {
-    verdict: 'ok',
-    leader: leaderNode !== undefined && isKnownDown(leaderNode) ? null : leader,
-    term: agreed?.term ?? maxOrNull(nodes.map((node) => node.claim?.term ?? null)),
-    quorum: { size, needed, healthy, canLose },
-    members: rows(
-      nodes,
-      leaderNode !== undefined && isKnownDown(leaderNode) ? null : leader,
-      roster,
-      alarms,
-      snapshot.at,
-    ),
-  };
+  const liveLeader = leaderNode !== undefined && isKnownDown(leaderNode) ? null : leader;
+  const members = rows(nodes, liveLeader, peers, alarms, snapshot.at);
+  const term = agreed?.term ?? maxOrNull(nodes.map((node) => node.claim?.term ?? null));
+  const quorum = { size, needed, healthy, canLose };
   const reasons = [
     ...quorumReasons(state, voters, size, needed),
-    ...alarms.map((raised) => alarmReason(raised, nodes, roster)),
+    ...alarms.map((raised) => alarmReason(raised, nodes, peers)),
     ...nodeReasons(nodes, leader, state, canLose),
-    ...disagreement(nodes, roster),
-    ...unknownVoters.map((peer) =>
-      because('degraded', null, `etcd counts ${peer.name || peer.memberId} as a voter, but no container here is it`),
-    ),
-    ...conditionReasons(nodes, report.members, roster),
+    ...disagreement(nodes, peers),
+    ...unknownVoters.map(({ name, memberId }) => {
+      const text = `etcd lists ${name || memberId} as a voter, but no container in this stack matches it`;
+      return createReason('etcd.unknown-voter', 'degraded', null, text);
+    }),
+    ...conditionReasons(nodes, members, peers),
   ];
   return {
-    report: { ...report, verdict: worstLevelOf(reasons) },
+    report: { verdict: worstLevelOf(reasons), leader: liveLeader, term, quorum, members },
     quorum: state === 'held' && alarms.length > 0 ? 'refuses' : state,
     reasons,
   };
 }
 
-const because = (level: Level, member: string | null, text: string) => reason('etcd', level, member, text);
-
 /** Returns the member list of the member furthest in the Raft log, which knows the latest membership change. */
-function latestMemberList(nodes: readonly EtcdNode[]): readonly EtcdPeer[] | null {
+function latestMemberList(nodes: readonly EtcdNode[]): MemberList {
   let best: EtcdProbeResult | null = null;
   for (const { claim } of nodes) {
     if (claim?.roster == null || claim.roster.length === 0) continue;
@@ -85,19 +77,15 @@ function latestMemberList(nodes: readonly EtcdNode[]): readonly EtcdPeer[] | nul
 }
 
 /** Finds the member for a member list entry: by id if the member reported its id, otherwise by name or address. */
-function nodeOf(peer: EtcdPeer, nodes: readonly EtcdNode[]): EtcdNode | null {
+export function memberOfPeer<M extends EtcdMember>(peer: EtcdPeer, nodes: readonly M[]): M | null {
   const byId = nodes.find((node) => node.reading.value?.memberId === peer.memberId);
-  if (byId !== undefined) return byId;
-  for (const known of [peer.name, ...peer.peerUrls, ...peer.clientUrls]) {
-    const found = memberAt(nodes, known);
-    if (found !== null) return found;
-  }
-  return null;
+  const addresses = [peer.name, ...peer.peerUrls, ...peer.clientUrls];
+  return byId ?? addresses.map((address) => memberAt(nodes, address)).find((node) => node !== null) ?? null;
 }
 
-function isVoter(node: EtcdNode, roster: readonly EtcdPeer[] | null): boolean {
-  if (roster === null) return node.reading.value?.learner !== true;
-  return roster.some((peer) => !peer.learner && nodeOf(peer, [node]) !== null);
+function isVoter(node: EtcdNode, peers: MemberList): boolean {
+  if (peers === null) return node.reading.value?.learner !== true;
+  return peers.some((peer) => !peer.learner && memberOfPeer(peer, [node]) !== null);
 }
 
 type AgreedLeader = { readonly leaderId: string; readonly term: number };
@@ -108,21 +96,21 @@ function agreedLeader(nodes: readonly EtcdNode[]): AgreedLeader | null {
   const reporters = current.length > 0 ? current : nodes.filter((node) => node.claim !== null);
   const statuses = reporters.flatMap((node) => node.claim ?? []).toSorted((a, b) => b.term - a.term);
   const named = mostFrequent(
-    statuses.map((claim) => (claim.leaderId === null ? null : `${claim.leaderId} ${claim.term}`)),
+    statuses.map((status) => (status.leaderId === null ? null : `${status.leaderId} ${status.term}`)),
   );
-  if (named === null || statuses.filter((claim) => claim.leaderId === null).length > statuses.length / 2) return null;
+  if (named === null || statuses.filter((status) => status.leaderId === null).length > statuses.length / 2) return null;
   const [leaderId = '', term] = named.value.split(' ');
   return { leaderId, term: Number(term) };
 }
 
-const follows = (claim: EtcdProbeResult | null, agreed: AgreedLeader): boolean =>
-  claim !== null && claim.leaderId === agreed.leaderId && claim.term === agreed.term;
+const follows = (status: EtcdProbeResult | null, agreed: AgreedLeader): boolean =>
+  status?.leaderId === agreed.leaderId && status.term === agreed.term;
 
-function nameOf(id: string, nodes: readonly EtcdNode[], roster: readonly EtcdPeer[] | null): string {
+function nameOf(id: string, nodes: readonly EtcdNode[], peers: MemberList): string {
   const own = nodes.find((node) => node.reading.value?.memberId === id);
   if (own !== undefined) return own.name;
-  const peer = roster?.find((entry) => entry.memberId === id);
-  return (peer && nodeOf(peer, nodes)?.name) ?? peer?.name ?? id;
+  const peer = peers?.find((entry) => entry.memberId === id);
+  return (peer && memberOfPeer(peer, nodes)?.name) ?? peer?.name ?? id;
 }
 
 /** `refuses`: there is a quorum, but an alarm makes etcd reject writes. */
@@ -137,27 +125,22 @@ function raisedAlarms(nodes: readonly EtcdNode[]): readonly EtcdAlarm[] {
   return [...new Map(known.map((raised) => [`${raised.memberId} ${raised.alarm}`, raised])).values()];
 }
 
-function alarmReason(
-  { memberId, alarm }: EtcdAlarm,
-  nodes: readonly EtcdNode[],
-  roster: readonly EtcdPeer[] | null,
-): Reason {
+function alarmReason({ memberId, alarm }: EtcdAlarm, nodes: readonly EtcdNode[], peers: MemberList): Reason {
   if (memberId === wholeClusterId && alarm === 'CORRUPT') {
     const advice = 'compare `etcdctl endpoint hashkv --cluster`, replace the member that differs, and disarm the alarm';
-    return because('down', null, `etcd members hold different data (CORRUPT alarm): ${advice}`);
+    return createReason('etcd.corrupt', 'down', null, `etcd members hold different data (CORRUPT alarm): ${advice}`);
   }
   const node = nodes.find((member) => member.reading.value?.memberId === memberId) ?? null;
-  const name = memberId === wholeClusterId ? 'etcd' : nameOf(memberId, nodes, roster);
-  const downReason = (text: string) => because('down', node?.name ?? null, `${name} ${text}`);
+  const name = memberId === wholeClusterId ? 'etcd' : nameOf(memberId, nodes, peers);
+  const down = (code: ReasonCode, text: string) => createReason(code, 'down', node?.name ?? null, `${name} ${text}`);
   if (alarm === 'NOSPACE') {
     const size = node?.reading.value ? ` (${bytes(node.reading.value.dbBytes)})` : '';
-    return downReason(
-      `is out of space${size}: etcd refuses all writes until it is compacted, defragmented and the NOSPACE alarm disarmed`,
-    );
+    const effect = 'etcd rejects all writes until you compact, defragment and disarm the NOSPACE alarm';
+    return down('etcd.no-space', `is out of space${size}: ${effect}`);
   }
-  if (alarm === 'CORRUPT')
-    return downReason('holds corrupt data (CORRUPT alarm): remove it from the cluster and add it anew with empty data');
-  return downReason(`has raised the alarm ${sanitizeLine(alarm)}`);
+  const fix = 'remove it from the cluster and add it again with an empty data directory';
+  if (alarm === 'CORRUPT') return down('etcd.corrupt', `has corrupt data (CORRUPT alarm): ${fix}`);
+  return down('etcd.alarm', `raised the ${sanitizeLine(alarm)} alarm`);
 }
 
 /**
@@ -173,33 +156,19 @@ function quorumState(voters: readonly EtcdNode[], size: number, needed: number, 
   return answering < needed ? 'lost' : 'leaderless';
 }
 
-function quorumReasons(
-  state: QuorumState,
-  voters: readonly EtcdNode[],
-  size: number,
-  needed: number,
-): readonly Reason[] {
-  const answering = voters.filter((node) => node.presence === 'current').length;
+function quorumReasons(state: QuorumState, voters: readonly EtcdNode[], size: number, needed: number): Reason[] {
   if (state === 'held') return [];
-  if (state === 'leaderless') {
-    return [because('down', null, `etcd has no leader: ${answering} of ${size} voters answer, and none is elected`)];
-  }
-  if (state === 'lost') {
-    const answers = answering === 0 ? 'none' : String(answering);
-    const verb = answering > 1 ? 'answer' : 'answers';
-    return [because('down', null, `no quorum: ${answers} of ${plural(size, 'voter')} ${verb}, ${needed} needed`)];
-  }
-  return voters.every(isStartingOrPending)
-    ? []
-    : [because('unknown', null, 'no etcd member answers, so its quorum is unknown')];
+  const votes = `${voters.filter((node) => node.presence === 'current').length} of ${plural(size, 'voter')} responding`;
+  if (state === 'leaderless') return [createReason('etcd.no-leader', 'down', null, `etcd has no leader: ${votes}`)];
+  if (state === 'lost')
+    return [createReason('etcd.no-quorum', 'down', null, `no quorum: ${votes}, ${needed} required`)];
+  if (voters.every(isStartingOrPending)) return [];
+  return [
+    createReason('etcd.state-unknown', 'unknown', null, 'no etcd member is responding, so the quorum is unknown'),
+  ];
 }
 
-function nodeReasons(
-  nodes: readonly EtcdNode[],
-  leader: string | null,
-  state: QuorumState,
-  canLose: number,
-): readonly Reason[] {
+function nodeReasons(nodes: readonly EtcdNode[], leader: string | null, state: QuorumState, canLose: number) {
   const isLearner = (node: EtcdNode) => node.reading.value?.learner === true;
   return memberReasons(nodes, {
     system: 'etcd',
@@ -208,12 +177,12 @@ function nodeReasons(
     canLose: state === 'held' ? canLose : null,
     special: (node) =>
       node.name === leader && isKnownDown(node) && state === 'held'
-        ? { level: 'degraded', ending: '; the others have not elected a new leader yet' }
+        ? { code: 'etcd.leader-down', level: 'degraded', ending: '; the others have not elected a new leader yet' }
         : null,
   });
 }
 
-function disagreement(nodes: readonly EtcdNode[], roster: readonly EtcdPeer[] | null): readonly Reason[] {
+function disagreement(nodes: readonly EtcdNode[], peers: MemberList): readonly Reason[] {
   const views = new Map<string, { term: number; by: string[] }>();
   for (const node of nodes) {
     if (node.presence !== 'current' || node.claim?.leaderId == null) continue;
@@ -222,29 +191,26 @@ function disagreement(nodes: readonly EtcdNode[], roster: readonly EtcdPeer[] | 
   }
   const descriptions = [...views].map(
     ([id, view]) =>
-      `${list(view.by)} ${view.by.length > 1 ? 'follow' : 'follows'} ${nameOf(id, nodes, roster)} (term ${view.term})`,
+      `${list(view.by)} ${view.by.length > 1 ? 'follow' : 'follows'} ${nameOf(id, nodes, peers)} (term ${view.term})`,
   );
-  return descriptions.length > 1
-    ? [because('degraded', null, `etcd members disagree on the leader: ${descriptions.join(', ')}`)]
-    : [];
+  const text = `etcd members disagree on the leader: ${descriptions.join(', ')}`;
+  return descriptions.length > 1 ? [createReason('etcd.leader-disagreement', 'degraded', null, text)] : [];
 }
 
 /** Lists the problems that responding members report about themselves. */
-function conditionReasons(
-  nodes: readonly EtcdNode[],
-  members: readonly EtcdRow[],
-  roster: readonly EtcdPeer[] | null,
-): readonly Reason[] {
+function conditionReasons(nodes: readonly EtcdNode[], members: readonly EtcdRow[], peers: MemberList): Reason[] {
   return nodes.flatMap((node, index) => {
-    const claim = node.presence === 'current' ? node.claim : null;
-    if (claim === null) return [];
-    const { name } = node;
+    const status = node.presence === 'current' ? node.claim : null;
+    if (status === null) return [];
+    const degraded = (code: ReasonCode, text: string) => [
+      createReason(code, 'degraded', node.name, `${node.name} ${text}`),
+    ];
     const lag = members[index]?.lag ?? 0;
-    const listed = roster === null || roster.some((peer) => peer.memberId === claim.memberId);
+    const listed = peers === null || peers.some((peer) => peer.memberId === status.memberId);
     return [
-      ...(claim.leaderId === null && !claim.learner ? [because('degraded', name, `${name} knows no leader`)] : []),
-      ...(lag > maxLagEntries ? [because('degraded', name, `${name} is ${count(lag)} raft entries behind`)] : []),
-      ...(listed ? [] : [because('degraded', name, `${name} is not in the cluster's member list`)]),
+      ...(status.leaderId === null && !status.learner ? degraded('etcd.member-no-leader', 'has no leader') : []),
+      ...(lag > maxLagEntries ? degraded('etcd.replica-lagging', `is ${count(lag)} Raft entries behind`) : []),
+      ...(listed ? [] : degraded('etcd.not-a-member', "is not in the cluster's member list")),
     ];
   });
 }
@@ -252,7 +218,7 @@ function conditionReasons(
 function rows(
   nodes: readonly EtcdNode[],
   leader: string | null,
-  roster: readonly EtcdPeer[] | null,
+  peers: MemberList,
   alarms: readonly EtcdAlarm[],
   now: number,
 ): readonly EtcdRow[] {
@@ -260,7 +226,7 @@ function rows(
   const answered = nodes.some((node) => node.presence === 'current');
   return nodes.map((node) => {
     const last = node.reading.value;
-    const peer = roster?.find((entry) => nodeOf(entry, [node]) !== null);
+    const peer = peers?.find((entry) => memberOfPeer(entry, [node]) !== null);
     return {
       ...rowReading(node, now),
       leader: node.name === leader,

@@ -9,8 +9,8 @@ export const etcdScaleDown: ScaleDownRules = {
     const stay = voters.filter(({ name }) => stays(name)).map(({ name }) => name);
     if (etcd === null || stay.length === voters.length || stay.length >= etcd.quorum.needed) return null;
     if (stay.length === 0 && !needed) return null;
-    const left = stay.length === 0 ? 'none stays' : `only ${list(stay)} ${stay.length === 1 ? 'stays' : 'stay'}`;
-    return `etcd works with ${etcd.quorum.needed} of its ${etcd.quorum.size} members, and ${left}: take the others out of it first (etcdctl member remove ID)`;
+    const left = stay.length === 0 ? 'none' : `only ${list(stay)}`;
+    return `etcd requires ${etcd.quorum.needed} of its ${etcd.quorum.size} members, but ${left} would remain: remove the others from the cluster first (etcdctl member remove ID)`;
   },
   effects: (_seen, sizes) => redundancyWarnings('etcd', sizes),
 };

@@ -4,15 +4,12 @@ import { cell, rightCell } from '../../text/plain-table.ts';
 import { formatRtt, nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit/status.ts';
 
 export const status: StatusTableSpec<EtcdReport> = {
-  facts(report) {
-    const { healthy, size, needed } = report.quorum;
-    return [
-      `quorum ${healthy}/${size}, ${needed} needed`,
-      `leader ${report.leader ?? 'none'}`,
-      `term ${report.term ?? '?'}`,
-    ];
-  },
-  columns: ['MEMBER', 'ROLE', rightCell('RAFT'), rightCell('LAG'), rightCell('DB'), rightCell('RTT'), 'NOTE'],
+  facts: ({ quorum, leader, term }) => [
+    `quorum ${quorum.healthy}/${quorum.size}, ${quorum.needed} required`,
+    `leader ${leader ?? 'none'}`,
+    `term ${term ?? '?'}`,
+  ],
+  columns: ['MEMBER', 'ROLE', rightCell('INDEX'), rightCell('LAG'), rightCell('SIZE'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, row.leader),
     cell(valueIfCurrent(row, row.leader ? 'leader' : row.learner ? 'learner' : 'follower') ?? format.none),

@@ -30,33 +30,18 @@ export function redisClusters(snapshot: Snapshot): readonly Cluster[] {
     });
     const first = firstSortedName(names);
     const redis = nodes.filter(({ name }) => names.includes(name) || (index === 0 && !placed.includes(name)));
-    return {
-      first,
-      name: majorityMasterName(sentinel) ?? first,
-      snapshot: {
-        ...snapshot,
-        redis,
-        sentinel: sentinel.length === 0 ? null : sentinel,
-        ...heartbeatForMembers(snapshot, 'redis', redis),
-      },
-    };
+    const beat = heartbeatForMembers(snapshot, 'redis', redis);
+    const part = { ...snapshot, redis, sentinel: sentinel.length === 0 ? null : sentinel, ...beat };
+    return { first, name: majorityMasterName(sentinel) ?? first, part };
   });
   // Names often collide, because most setups keep the name `mymaster` from the Redis examples.
   const isTaken = (name: string) => clusters.filter((cluster) => cluster.name === name).length > 1;
-  return clusters.map(({ first, name, snapshot: own }) => ({
-    name: isTaken(name) ? `${name}/${first}` : name,
-    snapshot: own,
-  }));
+  return clusters.map(({ first, name, part }) => ({ name: isTaken(name) ? `${name}/${first}` : name, snapshot: part }));
 }
 
 const majorityMasterName = (sentinels: NonNullable<Snapshot['sentinel']>): string | undefined =>
   mostFrequent(sentinels.flatMap(({ reading }) => reading.value?.masters.map(({ name }) => name) ?? []))?.value;
 
-const isAmong = (
-  nodes: NonNullable<Snapshot['redis']>,
-  names: readonly string[],
-  { address, replicas }: SentinelMaster,
-): boolean =>
-  [address, ...replicas.map((replica) => replica.address)].some((at) =>
-    names.includes(memberAt(nodes, at)?.name ?? ''),
-  );
+function isAmong(nodes: NonNullable<Snapshot['redis']>, names: readonly string[], master: SentinelMaster): boolean {
+  return [master, ...master.replicas].some(({ address }) => names.includes(memberAt(nodes, address)?.name ?? ''));
+}

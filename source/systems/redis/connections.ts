@@ -37,19 +37,19 @@ export const redisConnections: ConnectionStringsBuilder = (memberConnections, re
       tls: { node: members.some(isSecured), sentinel: sentinels.some(isSecured) },
       mapped: mappedTo(nodes, memberConnections),
     }),
-    inside: networkConnections({ sentinels: networkAddressesOf(sentinels, memberConnections, 26_379), masterName }),
+    inside: networkConnections(networkAddressesOf(sentinels, memberConnections, 26_379), masterName),
   };
 };
 
 const isSecured = ({ tls }: Access): boolean => tls !== false;
 
 const mappedTo = (nodes: readonly MemberAddress[], memberConnections: MemberConnections): RedisSetup['mapped'] =>
-  nodes.flatMap((place) => {
-    const member = connectionsOfSystem('redis', memberConnections).find((one) => one.member.name === place.name);
+  nodes.flatMap((address) => {
+    const member = connectionsOfSystem('redis', memberConnections).find((one) => one.member.name === address.name);
     const details = member && detailsOf(member, memberConnections);
-    const address = details?.networks.find((network) => network.address !== null)?.address;
-    if (member === undefined || details === undefined || address == null || address === place.host) return [];
-    return [{ inside: hostPort({ host: address, port: portInside(member.endpoint, details, 6_379) }), place }];
+    const host = details?.networks.find((network) => network.address !== null)?.address;
+    if (member === undefined || details === undefined || host == null || host === address.host) return [];
+    return [{ inside: hostPort({ host, port: portInside(member.endpoint, details, 6_379) }), address }];
   });
 
 type RedisSetup = {
@@ -62,11 +62,11 @@ type RedisSetup = {
   readonly credentials: { readonly node: Credentials; readonly sentinel: Credentials };
   readonly tls: { readonly node: boolean; readonly sentinel: boolean };
   /** Maps node addresses announced by the Sentinels to addresses reachable from this machine; empty if they are equal. */
-  readonly mapped: readonly { readonly inside: string; readonly place: MemberAddress }[];
+  readonly mapped: readonly { readonly inside: string; readonly address: MemberAddress }[];
 };
 
-const insideOnly =
-  'The Sentinels name the master by its address in the stack’s network: from this machine that works where the engine runs on this very Linux, not with Docker Desktop.';
+const internalAddressNote =
+  'The Sentinels return the master’s address on the stack’s network. It is reachable only if the engine runs natively on this Linux machine, not with Docker Desktop.';
 
 /**
  * Connections for clients on this machine. Sentinel has no standard URL, so each library gets its own snippet: ioredis
@@ -76,22 +76,22 @@ function hostConnections(redis: RedisSetup): readonly ConnectionString[] {
   const master = redis.nodes.filter(({ name }) => name === redis.master);
   return [
     ...sentinelConnections(redis),
-    ...master.map((place) =>
+    ...master.map((address) =>
       buildConnectionString(
-        `the Redis master now, ${place.name}`,
+        `current Redis master, ${address.name}`,
         ['redis-cli', 'ioredis', 'redis-py'],
-        (password) => urlOf(redis, place, password),
-        withTlsNote(redis, 'It does not follow: after a failover this is a replica, which refuses writes.'),
+        (password) => urlOf(redis, address, password),
+        withTlsNote(redis, 'This URL does not follow a failover: the node then becomes a replica and rejects writes.'),
       ),
     ),
   ];
 }
 
 /** Uses the user `default` (Redis 6+): redis-cli sends the empty user of `redis://:PASSWORD@`, which Redis refuses. */
-function urlOf({ credentials: { node }, tls }: RedisSetup, place: MemberAddress, password: PasswordFormatter): string {
+function urlOf({ credentials: { node }, tls }: RedisSetup, address: MemberAddress, password: PasswordFormatter) {
   const isOpen = node.username === null && node.password === null;
   const login = isOpen ? '' : `${percentEncoded(node.username ?? 'default')}:${password(node.password)}@`;
-  return `redis${tls.node ? 's' : ''}://${login}${hostPort(place)}/0`;
+  return `redis${tls.node ? 's' : ''}://${login}${hostPort(address)}/0`;
 }
 
 const withTlsNote = ({ tls }: RedisSetup, note: string): string =>
@@ -107,25 +107,22 @@ function sentinelConnections(redis: RedisSetup): readonly ConnectionString[] {
     withTlsNote(redis, mapped.length === 0 ? always : `${always} ${ifMapped}`);
   return [
     buildConnectionString(
-      'ioredis, by Sentinel',
+      'ioredis via Sentinel',
       ['ioredis'],
       (password) => ioredisSnippet(monitored, password),
-      noted(
-        'Import Redis from ioredis.',
-        'natMap has the published ports in place of the addresses that the Sentinels name.',
-      ),
+      noted('Import Redis from ioredis.', 'natMap maps the addresses from the Sentinels to the published ports.'),
     ),
     buildConnectionString(
-      'redis-py, by Sentinel',
+      'redis-py via Sentinel',
       ['redis-py'],
       (password) => redisPySnippet(monitored, password),
-      noted('Import Sentinel from redis.sentinel.', insideOnly),
+      noted('Import Sentinel from redis.sentinel.', internalAddressNote),
     ),
     buildConnectionString(
-      'Spring, by Sentinel',
+      'Spring via Sentinel',
       ['Spring Boot 3'],
       (password) => springProperties(monitored, password),
-      noted('Add it to application.properties.', insideOnly),
+      noted('Add these lines to application.properties.', internalAddressNote),
     ),
   ];
 }
@@ -140,10 +137,10 @@ function ioredisSnippet(
   { sentinels, masterName, credentials: { node, sentinel }, mapped, tls }: Monitored,
   password: PasswordFormatter,
 ): string {
-  const address = ({ host, port }: MemberAddress): string => `{ host: ${quoted(host)}, port: ${port} }`;
-  const nat = mapped.map(({ inside, place }) => `${quoted(inside)}: ${address(place)}`);
+  const literal = ({ host, port }: MemberAddress): string => `{ host: ${quoted(host)}, port: ${port} }`;
+  const nat = mapped.map(({ inside, address }) => `${quoted(inside)}: ${literal(address)}`);
   const options = [
-    `sentinels: [${sentinels.map(address).join(', ')}]`,
+    `sentinels: [${sentinels.map(literal).join(', ')}]`,
     `name: ${quoted(masterName)}`,
     `sentinelCommandTimeout: ${timeoutSeconds * 1_000}`,
     ...field('username: ', optional(node.username)),
@@ -202,17 +199,9 @@ const escapeProperty = (text: string): string =>
     .replace(/^ |[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** Connections for clients in containers on the stack's network. */
-const networkConnections = ({
-  sentinels,
-  masterName,
-}: Pick<RedisSetup, 'sentinels' | 'masterName'>): readonly ConnectionString[] =>
-  sentinels.length === 0 || masterName === null
-    ? []
-    : [
-        buildConnectionString(
-          'in its network: Sentinels',
-          ['Spring Boot 3'],
-          () => sentinels.map(hostPort).join(','),
-          `The value of sentinel.nodes; other clients take the same addresses. The master is called ${masterName}.`,
-        ),
-      ];
+function networkConnections(sentinels: readonly MemberAddress[], masterName: string | null): ConnectionString[] {
+  if (sentinels.length === 0 || masterName === null) return [];
+  const note = `Use this for sentinel.nodes; other clients take the same addresses. The master name is ${masterName}.`;
+  const format = () => sentinels.map(hostPort).join(',');
+  return [buildConnectionString('inside the network: Sentinels', ['Spring Boot 3'], format, note)];
+}

@@ -1,7 +1,7 @@
 import type { SystemConsole } from '../kit/actions/console.ts';
 import { portInside } from '../kit/connection-parts.ts';
 
-/** The interactive console for a Redis server or Sentinel. `usual` is the port that its image listens on by default. */
+/** The interactive console for a Redis server or Sentinel. */
 export const redisConsole = (defaultPort: number): SystemConsole => ({
   clients: ['redis-cli', 'valkey-cli', 'keydb-cli'],
   command: ({ access: { endpoint, credentials, tls }, details, client }) => ({

@@ -21,8 +21,8 @@ export const redisDiscovery: Discovery = {
 
   file: (given, read) =>
     readRedisConf(given, read, {
-      settledBy: ['REDIS_PASSWORD', 'VALKEY_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
-      usual: ['/data/redis.conf', '/usr/local/etc/redis/redis.conf', '/etc/redis/redis.conf', '/etc/redis.conf'],
+      passwordVariables: ['REDIS_PASSWORD', 'VALKEY_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
+      defaultPaths: ['/data/redis.conf', '/usr/local/etc/redis/redis.conf', '/etc/redis/redis.conf', '/etc/redis.conf'],
     }),
   names({ args, env, file }) {
     const configured = (name: string) => optionValue(args, name) ?? textAt(file, name);
@@ -79,8 +79,13 @@ export const sentinelDiscovery: Discovery = {
   // REDIS_PASSWORD is not conclusive here, because it may be the master's password.
   file: (given, read) =>
     readRedisConf(given, read, {
-      settledBy: ['REDIS_SENTINEL_PASSWORD', 'VALKEY_SENTINEL_PASSWORD', 'SENTINEL_PASSWORD', 'ALLOW_EMPTY_PASSWORD'],
-      usual: [
+      passwordVariables: [
+        'REDIS_SENTINEL_PASSWORD',
+        'VALKEY_SENTINEL_PASSWORD',
+        'SENTINEL_PASSWORD',
+        'ALLOW_EMPTY_PASSWORD',
+      ],
+      defaultPaths: [
         '/data/sentinel.conf',
         '/usr/local/etc/redis/sentinel.conf',
         '/etc/redis/sentinel.conf',
@@ -93,7 +98,7 @@ export const sentinelDiscovery: Discovery = {
   ...tlsFilesFor('REDIS_SENTINEL', 'VALKEY_SENTINEL'),
   door(config) {
     const { args, env, file } = config;
-    // REDIS_PASSWORD is usually the master's password, so use it only if the Sentinel's config file is unavailable.
+    // REDIS_PASSWORD is defaultPathsly the master's password, so use it only if the Sentinel's config file is unavailable.
     const password =
       optionValue(args, 'requirepass') ||
       textAt(file, 'requirepass') ||
@@ -146,14 +151,11 @@ function redisListenConfig(
   password: string | undefined,
   replicationPassword?: string,
 ): ListenConfig {
-  const listed = { username: textAt(file, 'acl user'), password: textAt(file, 'acl password') };
+  const aclUser = { username: textAt(file, 'acl user'), password: textAt(file, 'acl password') };
   // Use the replication password only as a last resort: it may belong to a user that is only allowed to replicate.
-  const generalPassword = password || (listed.password === null && replicationPassword);
-  const credentials = generalPassword
-    ? { username: null, password: generalPassword }
-    : listed.password === null
-      ? noCredentials
-      : listed;
+  const generalPassword = password || (aclUser.password === null && replicationPassword);
+  const fallback = aclUser.password === null ? noCredentials : aclUser;
+  const credentials = generalPassword ? { username: null, password: generalPassword } : fallback;
   const plain = parsePlainPort(optionValue(args, 'port') ?? textAt(file, 'port'));
   const secured = parsePlainPort(optionValue(args, 'tls-port') ?? textAt(file, 'tls-port'));
   if (secured && plain === 0) return { port: secured, tls: true, credentials };
@@ -176,11 +178,15 @@ function redisListenConfig(
 async function readRedisConf(
   { args, env }: Parameters<Discovery['file']>[0],
   read: Parameters<Discovery['file']>[1],
-  { settledBy, usual }: { readonly settledBy: readonly string[]; readonly usual: readonly string[] },
+  {
+    passwordVariables,
+    defaultPaths,
+  }: { readonly passwordVariables: readonly string[]; readonly defaultPaths: readonly string[] },
 ): Promise<MemberConfig['file']> {
   const named = onlyAbsolutePath(args.find((token) => token.endsWith('.conf')));
-  const isSettled = optionValue(args, 'requirepass') !== null || settledBy.some((name) => Boolean(env[name]));
-  const main = await readFirstExisting(named.length > 0 ? named : isSettled ? [] : usual, read);
+  const isPasswordKnown =
+    optionValue(args, 'requirepass') !== null || passwordVariables.some((name) => Boolean(env[name]));
+  const main = await readFirstExisting(named.length > 0 ? named : isPasswordKnown ? [] : defaultPaths, read);
   const hasIncludes = main !== null && /^[ \t]*include\s/im.test(main);
   const text = hasIncludes ? await (await import('../find/includes.ts')).expandRedisIncludes(main, read) : main;
   const directives = text === null ? null : parseRedisConf(text);
@@ -207,8 +213,8 @@ function findAdminUser(text: string): Record<'acl user' | 'acl password', string
   const users = [...text.matchAll(/^\s*user\s+(\S+)\s+(.*)$/gm)].flatMap(([, name = '', rules = '']) => {
     const tokens = rules.split(/\s+/);
     const password = tokens.find((token) => token.startsWith('>'))?.slice(1);
-    const mayAll = tokens.includes('on') && tokens.some((token) => token === '+@all' || token === 'allcommands');
-    return mayAll && password !== undefined ? [{ 'acl user': name, 'acl password': password }] : [];
+    const isAdmin = tokens.includes('on') && tokens.some((token) => token === '+@all' || token === 'allcommands');
+    return isAdmin && password !== undefined ? [{ 'acl user': name, 'acl password': password }] : [];
   });
   return users.find((user) => user['acl user'] === 'default') ?? users[0] ?? null;
 }

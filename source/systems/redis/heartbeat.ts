@@ -1,4 +1,3 @@
-import type { WriteOutcome } from '../kit/drills/ledger-store.ts';
 import { messageOf } from '../kit/failures.ts';
 import type { HeartbeatOutcome, OpenHeartbeatConnection, OpenWriteTest } from '../kit/heartbeat.ts';
 import { classifyRedisWriteError, isMaster, openRedisMemberClient } from './drills/ledger.ts';
@@ -18,10 +17,10 @@ export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, na
           ['hget', key, name],
           ['hset', key, name, String(value)],
         ]);
-        if (written instanceof Error) return toFailedBeat(written);
+        if (written instanceof Error) return toFailedOutcome(written);
         return { outcome: 'acked', before: typeof before === 'string' ? Number(before) : null };
       } catch (error) {
-        return toFailedBeat(error);
+        return toFailedOutcome(error);
       }
     },
     async sweep(isAbandoned) {
@@ -43,7 +42,7 @@ export const openRedisHeartbeatConnection: OpenHeartbeatConnection = (access, na
   };
 };
 
-function toFailedBeat(error: unknown): HeartbeatOutcome {
+function toFailedOutcome(error: unknown): HeartbeatOutcome {
   const answer = classifyRedisWriteError(error);
   if (answer.outcome === 'failed' && /^NOPERM/.test(messageOf(error))) return { ...answer, forbidden: true };
   return answer as HeartbeatOutcome;
@@ -52,22 +51,14 @@ function toFailedBeat(error: unknown): HeartbeatOutcome {
 /** Verifies that writes work by setting a key and deleting it in the same round trip. */
 export const openRedisWriteCheck: OpenWriteTest = (access) => {
   const client = openRedisMemberClient(access, timeoutMs);
-  const proof = 'paws-top:proof';
+  const testKey = 'paws-top:proof';
   return {
-    ready: async () => {
-      await client.send([['ping']]);
-      return true;
+    ready: () => client.send([['ping']]).then(() => true),
+    async write() {
+      const set = ['set', testKey, '1', 'px', '1000'] as const;
+      const [reply] = await client.send([set, ['del', testKey]]).catch((error: unknown) => [error]);
+      return reply === 'OK' ? { outcome: 'acked' } : classifyRedisWriteError(reply);
     },
-    write: () =>
-      client
-        .send([
-          ['set', proof, '1', 'px', '1000'],
-          ['del', proof],
-        ])
-        .then(
-          ([reply]): WriteOutcome => (reply === 'OK' ? { outcome: 'acked' } : classifyRedisWriteError(reply)),
-          classifyRedisWriteError,
-        ),
     close: () => client.close(),
   };
 };

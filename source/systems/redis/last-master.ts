@@ -78,11 +78,9 @@ function requireRedisAndSentinels(master: string, roster: readonly DeclaredMembe
   if (withData.some(({ role, service }) => role === 'redis' && service === master)) {
     return { services: servicesOf(withData), why: `the last Redis master is ${master}` };
   }
-  const staying = roster.find(({ role, stays }) => role === 'redis' && stays)?.service ?? 'the other';
-  return {
-    services: [],
-    why: `the last Redis master was ${master}, and its data is gone; \`replicaof no one\` at ${staying} makes that master, without what it never got`,
-  };
+  const staying = roster.find(({ role, stays }) => role === 'redis' && stays)?.service ?? 'another node';
+  const fix = `run \`replicaof no one\` on ${staying} to make it master, losing any writes that it did not receive`;
+  return { services: [], why: `the last Redis master was ${master}, and its data is gone; ${fix}` };
 }
 
 function redisAt(roster: readonly DeclaredMember[], address: string): DeclaredMember | null {
@@ -130,15 +128,15 @@ async function readRedisMasters(
     const answers = nodes.redis.map((node) => {
       const ask = async () => {
         signal?.throwIfAborted();
-        return { claim: await replicationOf(node) };
+        return replicationOf(node);
       };
-      return pollUntil(ask, { everyMs: 200, deadlineMs, what: `${node.member.name} answers` }).catch(() => null);
+      return pollUntil(ask, { everyMs: 200, deadlineMs, what: `${node.member.name} responds` }).catch(() => null);
     });
-    return (await Promise.all(answers)).flatMap((answer) => {
-      if (answer === null) return [];
-      const { role, masterAddress } = answer.claim;
-      return role === 'master' ? [null] : [(masterAddress ?? '').replace(/:\d+$/, '').toLowerCase()];
-    });
+    return (await Promise.all(answers))
+      .filter((status) => status !== null)
+      .map(({ role, masterAddress }) =>
+        role === 'master' ? null : (masterAddress ?? '').replace(/:\d+$/, '').toLowerCase(),
+      );
   } finally {
     nodes.close();
   }

@@ -14,16 +14,16 @@ export const redisLeadership: Leadership = {
       .filter(({ name, reading, link }) => reading === 'ok' && link === 'up' && name !== redis?.master)
       .flatMap(({ name }) => (excluded.includes(name) ? [] : [name])),
   stops(leader, { away, heir }, seen) {
-    if (!heir) return `${leader} is the master and nobody can take over: writes stop ${describeDowntimeEnd(away)}.`;
+    if (!heir) return `${leader} is the master and no replica can take over: writes stop ${describeDowntimeEnd(away)}.`;
     const detectionMs = sentinelSettings(seen)?.downAfterMs ?? defaultDownAfterMs;
-    return `${leader} is the master: writes stop for about ${duration(detectionMs + 3_000)}, and some that were acknowledged may be lost; with a planned switchover they wait for about 1 s and none is lost.`;
+    return `${leader} is the master: writes stop for about ${duration(detectionMs + 3_000)}, and some acknowledged writes may be lost; a switchover pauses writes for about 1 s and loses none.`;
   },
-  handsOver: 'is the master and switches over first, as planned: writes wait for about 1 s, none is lost.',
+  handsOver: 'is the master and switches over first: writes pause for about 1 s, with no data loss.',
   literal: ({ leader, candidate }, { report }) => [
-    `CONFIG SET replica-priority 1, at ${candidate}; 100 at the others; put back at the end`,
-    `CLIENT PAUSE 8000 WRITE, at ${leader}`,
+    `CONFIG SET replica-priority 1   # on ${candidate}; 100 on the others; restored afterwards`,
+    `CLIENT PAUSE 8000 WRITE   # on ${leader}`,
     `SENTINEL FAILOVER ${report.redis?.masterName ?? 'mymaster'}`,
-    `REPLICAOF ${candidate}, at ${leader}`,
+    `REPLICAOF ${candidate}   # on ${leader}`,
   ],
   async move({ means, say }, { candidate }) {
     const { beginSwitchover } = await import('./leaving.ts');

@@ -1,4 +1,5 @@
 import { byName } from '../../base/topology.ts';
+import type { Access } from '../../engine/types.ts';
 import {
   type PlannedSwitchover,
   redundancyWarnings,
@@ -8,6 +9,7 @@ import {
 import { excludeUnresponsiveRedis } from './actions/nodes.ts';
 import { switchOverRedis } from './actions/switchover.ts';
 import { cleanUpRedisSwitchover, redisSwitchoverUndo } from './actions/switchover-cleanup.ts';
+import { tiltBlocker } from './sentinel/facts.ts';
 
 export const redisLeaving: ScaleDownRules = {
   move: planSwitchover,
@@ -20,12 +22,12 @@ function planSwitchover({ seen: { report }, stays }: ScaleDownContext): PlannedS
   const staying = members.filter(({ name }) => stays(name));
   if (redis === null || staying.length === members.length || staying.length === 0) return null;
   const { master } = redis;
-  if (master === null) return 'no Redis is master, so what the staying nodes lack cannot be known: wait for a master';
+  if (master === null) return 'Redis has no master, so the remaining nodes may be missing data: wait for a master';
   if (stays(master)) return null;
   if (sentinel === null || !sentinel.members.some(({ reading }) => reading === 'ok')) {
-    return `${master} is Redis' master and leaves, and no Sentinel answers that could have it replaced: start one`;
+    return `cannot remove the Redis master ${master}: no Sentinel is responding to fail over; start a Sentinel`;
   }
-  if (sentinel.tilt) return 'a Sentinel is in TILT and fails nothing over: wait 30 s, or for the clock to be steady';
+  if (sentinel.tilt) return tiltBlocker;
   const [to] = staying.toSorted(
     (a, b) =>
       Number(b.link === 'up') - Number(a.link === 'up') || (a.lagBytes ?? 0) - (b.lagBytes ?? 0) || byName(a, b),
@@ -36,13 +38,13 @@ function planSwitchover({ seen: { report }, stays }: ScaleDownContext): PlannedS
     from: master,
     to: to.name,
     ready: to.reading === 'ok' && to.link === 'up',
-    effect: `${to.name} becomes Redis' master instead of ${master}: writes wait for about 1 s, connections to ${master} end`,
+    effect: `${to.name} replaces ${master} as the Redis master: writes pause for about 1 s, and connections to ${master} are closed`,
     steps: () => [
       {
         kind: 'redis-switchover',
         names: [to.name, master],
-        text: `${to.name} becomes Redis' master instead of ${master}`,
-        literal: `CONFIG SET replica-priority 1 at ${to.name}; at ${master} CLIENT PAUSE until all is copied; SENTINEL FAILOVER ${redis.masterName ?? 'NAME'}; REPLICAOF ${to.name} at ${master}; CLIENT UNPAUSE`,
+        text: `${to.name} replaces ${master} as the Redis master`,
+        literal: `CONFIG SET replica-priority 1 on ${to.name}; CLIENT PAUSE on ${master} until ${to.name} has caught up; SENTINEL FAILOVER ${redis.masterName ?? 'NAME'}; REPLICAOF ${to.name} on ${master}; CLIENT UNPAUSE`,
       },
     ],
     begin: (access) => beginSwitchover(access, to.name),
@@ -51,7 +53,7 @@ function planSwitchover({ seen: { report }, stays }: ScaleDownContext): PlannedS
 
 /** Prepares a switchover. Its wait for a Sentinel to prefer the candidate overlaps with other systems' switchovers. */
 export async function beginSwitchover(
-  all: Parameters<PlannedSwitchover['begin']>[0],
+  all: readonly Access[],
   candidate: string,
 ): ReturnType<PlannedSwitchover['begin']> {
   const access = await excludeUnresponsiveRedis(all);

@@ -8,10 +8,10 @@ import { redisLeaving } from './leaving.ts';
 
 export const operations: Operations = {
   actions: { above: [endSession] },
-  spares: (names, away) => describeToleratedLoss(names, 'a replica, writes go on', away),
+  spares: (names, away) => describeToleratedLoss(names, 'the Redis master keeps accepting writes', away),
   breaks: (left, { passing }) =>
-    passing || left > 0 ? null : 'No Redis would be left: nothing can be read or written until one is started',
-  bereft: () => 'a dead Redis master would not be replaced',
+    passing || left > 0 ? null : 'No Redis node would be left: reads and writes fail until one is started',
+  bereft: () => 'a failed Redis master would not be replaced',
   leadership: redisLeadership,
   leaving: redisLeaving,
   needed: redisRequirements,

@@ -20,7 +20,7 @@ import { formatNotWritable } from '../patroni/pane.ts';
 
 export const redisPane: SystemPane = {
   title: 'Redis · Sentinel',
-  key: { label: 'redis and sentinel', help: 'Redis, and the Sentinels that watch it' },
+  key: { label: 'redis and sentinel', help: 'Go to the Redis and Sentinel pane' },
   usualLines: 9,
   present: (report) => report.redis !== null || report.sentinel !== null,
   content(view, options) {
@@ -30,7 +30,7 @@ export const redisPane: SystemPane = {
       level: levelOf(view),
       facts: factsOf(view),
       sections: sectionsOf(view, options),
-      empty: 'no member matches',
+      empty: 'no member matches the filter',
     };
   },
 };
@@ -54,31 +54,33 @@ function factsOf({ report: { redis, sentinel } }: StackView): TextSpan[] {
 }
 
 /** Names the master, or counts the masters of a Redis Cluster, where each holds a share of the keys. */
-const mastersOf = ({ master, masters }: RedisReport): string =>
-  masters === undefined
-    ? master === null
-      ? 'no master'
-      : `master ${sanitizeText(master)}`
-    : `cluster of ${plural(masters.length, 'master')}`;
+function mastersOf({ master, masters }: RedisReport): string {
+  if (masters !== undefined) return `cluster of ${plural(masters.length, 'master')}`;
+  return master === null ? 'no master' : `master ${sanitizeText(master)}`;
+}
 
 const agreementOf = (agreeing: number, size: number, majority: number): TextSpan =>
   span(`${agreeing}/${size} agree`, agreeing >= majority ? 'plain' : 'bad');
 
-/** The pane has two tables, one for Redis servers and one for Sentinels. */
 function sectionsOf(view: StackView, options: PaneOptions): readonly TableSection[] {
   const { redis, sentinel } = view.report;
   const { filter } = options;
-  const masters = applyFilter(
+  const nodes = applyFilter(
     filter,
     redis?.members ?? [],
     (row) => `${row.name} ${roleName(row.role)} ${row.container}`,
   );
-  const watchers = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
+  const sentinels = applyFilter(filter, sentinel?.members ?? [], (row) => `${row.name} sentinel ${row.container}`);
   return [
-    memberTable('redis', { columns: redisColumns(view.history), rows: masters }, view, options),
-    memberTable('sentinel', { columns: sentinelColumns, rows: watchers }, view, options),
+    memberTable('redis', { columns: redisColumns(view.history), rows: nodes }, view, options),
+    memberTable('sentinel', { columns: sentinelColumns, rows: sentinels }, view, options),
   ].filter((part) => part.keys.length > 0);
 }
+
+const numeric = <Field extends string>(field: Field, format = count) => {
+  const sort = (row: Readonly<Record<Field, number | null>>) => row[field];
+  return { kind: 'figure', cell: (row: Parameters<typeof sort>[0]) => format(sort(row)), sort } as const;
+};
 
 const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
   { ...memberColumn<RedisRow>((row) => row.role === 'master' && row.reading === 'ok'), title: 'REDIS', width: 9 },
@@ -101,24 +103,8 @@ const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
       row.link === null ? span('–', 'faint') : span(sanitizeText(row.link), row.link === 'up' ? 'plain' : 'bad'),
     sort: (row) => row.link,
   },
-  {
-    id: 'clients',
-    title: 'CLIENTS',
-    kind: 'figure',
-    width: 7,
-    keep: 30,
-    cell: (row) => count(row.clients),
-    sort: (row) => row.clients,
-  },
-  {
-    id: 'memory',
-    title: 'MEM',
-    kind: 'figure',
-    width: 5,
-    keep: 50,
-    cell: (row) => bytes(row.memoryBytes),
-    sort: (row) => row.memoryBytes,
-  },
+  { id: 'clients', title: 'CLIENTS', width: 7, keep: 30, ...numeric('clients') },
+  { id: 'memory', title: 'MEM', width: 5, keep: 50, ...numeric('memoryBytes', bytes) },
   {
     id: 'lag',
     title: 'LAG',
@@ -129,15 +115,7 @@ const redisColumns = (history: MetricHistory): readonly Column<RedisRow>[] => [
     sort: (row) => row.lagBytes,
   },
   sparkColumn('OPS 5m', history, 'ops', 20),
-  {
-    id: 'ops',
-    title: 'OPS/s',
-    kind: 'figure',
-    width: 6,
-    keep: 68,
-    cell: (row) => rate(row.opsPerSecond),
-    sort: (row) => row.opsPerSecond,
-  },
+  { id: 'ops', title: 'OPS/s', width: 6, keep: 68, ...numeric('opsPerSecond', rate) },
   latencyColumn(),
 ];
 
@@ -153,7 +131,7 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
   { ...memberColumn<SentinelRow>(() => false), title: 'SENTINEL', width: 9 },
   {
     id: 'sees',
-    title: 'SEES MASTER',
+    title: 'MASTER',
     kind: 'identity',
     width: 12,
     keep: 90,
@@ -162,22 +140,14 @@ const sentinelColumns: readonly Column<SentinelRow>[] = [
   },
   {
     id: 'opinion',
-    title: 'AS',
+    title: 'STATUS',
     kind: 'identity',
     width: 6,
     keep: 80,
     cell: masterStateOf,
     sort: (row) => Number(row.odown),
   },
-  {
-    id: 'epoch',
-    title: 'EPOCH',
-    kind: 'figure',
-    width: 5,
-    keep: 60,
-    cell: (row) => count(row.epoch),
-    sort: (row) => row.epoch,
-  },
+  { id: 'epoch', title: 'EPOCH', width: 5, keep: 60, ...numeric('epoch') },
   latencyColumn(),
 ];
 

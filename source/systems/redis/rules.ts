@@ -6,7 +6,7 @@ import { memberAt, mostFrequent } from '../../base/members.ts';
 import { isKnownDown, isStartingOrPending, type MemberWithPresence, withPresence } from '../../base/presence.ts';
 import { filterContemporaneous } from '../../base/reading.ts';
 import type { RedisProbeResult } from '../../base/usage.ts';
-import type { Reason, RedisReport } from '../../stack/report.ts';
+import type { Reason, ReasonCode, RedisReport } from '../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../stack/snapshot.ts';
 import { redisLagOf, redisRow } from './rows.ts';
 import type { SentinelConsensus } from './sentinel/rules.ts';
@@ -44,16 +44,21 @@ export function assessRedis(
   const inSync = master === null ? [] : nodes.filter((node) => isInSync(node, master, nodes));
   const failoverCandidates = inSync.filter(({ claim }) => claim?.neverMaster !== true);
   const isMultiMaster = isActiveActive(masters);
-  const canLose = isMultiMaster
-    ? masters.length - 1
-    : hasLiveMaster && sentinels?.canElect && masters.length < 2
-      ? failoverCandidates.length
-      : 0;
+  const canFailOver = hasLiveMaster && sentinels?.canElect === true && masters.length < 2;
+  const canLose = isMultiMaster ? masters.length - 1 : canFailOver ? failoverCandidates.length : 0;
+  const requiredMaster = set.length > 0 ? expected : all.length === 1 ? all[0]?.name : null;
   const unknown = nodes.every((node) => node.presence !== 'current') && !nodes.every(isKnownDown);
   const reasons = [
     ...masterReasons(nodes, masters, master, expected, sentinels),
     ...(unknown && nodes.length > 1 && !nodes.every(isStartingOrPending)
-      ? [createReason('redis', 'unknown', null, 'no Redis node answers, so what they do is unknown')]
+      ? [
+          createReason(
+            'redis.state-unknown',
+            'unknown',
+            null,
+            'no Redis node is responding, so the state of Redis is unknown',
+          ),
+        ]
       : []),
     ...memberReasons(nodes, {
       system: 'redis',
@@ -61,13 +66,7 @@ export function assessRedis(
       unknown,
       canLose: hasLiveMaster && (sentinels !== null || isMultiMaster) && !unknown ? canLose : null,
       special: (node) =>
-        masterDownReason(
-          node,
-          set.length > 0 ? expected : all.length === 1 ? node.name : null,
-          masters,
-          sentinels,
-          nodes,
-        ),
+        node.name === requiredMaster && masters.length === 0 ? masterDownReason(node, sentinels, nodes) : null,
     }),
     ...memberReasons(standalone, { system: 'redis', role: () => null, unknown: false, canLose: null }),
     ...(hasLiveMaster ? replicaReasons(nodes, master, sentinels !== null) : []),
@@ -95,10 +94,10 @@ const isActiveActive = (masters: readonly RedisNode[]): boolean =>
 
 /** Reports a master that does not acknowledge our heartbeat writes. */
 function unacknowledgedWriteReasons(master: RedisNode, { heartbeat, at }: Snapshot): readonly Reason[] {
-  const none = describeUnacknowledgedWrites(heartbeat?.redis, at);
-  return none === null
-    ? []
-    : [createReason('redis', none.level, master.name, `${nameWithRole(master.name, 'master')} ${none.text}`)];
+  const found = describeUnacknowledgedWrites(heartbeat?.redis, at);
+  if (found === null) return [];
+  const text = `${nameWithRole(master.name, 'master')} ${found.text}`;
+  return [createReason('redis.writes-unacknowledged', found.level, master.name, text)];
 }
 
 /** The expected master: the one the Sentinels name, else the one most replicas follow, else the last known master. */
@@ -109,11 +108,7 @@ function expectedMaster(nodes: readonly RedisNode[], sentinels: SentinelConsensu
 }
 
 /** Picks the node that accepts writes: one that reports being master, preferring the expected master if several do. */
-function pickMaster(
-  nodes: readonly RedisNode[],
-  masters: readonly RedisNode[],
-  expected: string | null,
-): RedisNode | null {
+function pickMaster(nodes: readonly RedisNode[], masters: readonly RedisNode[], expected: string | null) {
   const wanted = nodes.find((node) => node.name === expected);
   if (wanted !== undefined && (masters.includes(wanted) || (masters.length === 0 && mayStillLead(wanted, nodes))))
     return wanted;
@@ -140,49 +135,39 @@ function masterReasons(
     return masters
       .filter(({ claim }) => claim?.link === 'down')
       .map(({ name, claim }) => {
-        const other = memberAt(nodes, claim?.masterAddress ?? null)?.name ?? claim?.masterAddress ?? 'the others';
-        return createReason(
-          'redis',
-          'degraded',
-          name,
-          `${name} has lost its link to ${other}: it lacks what that takes`,
-        );
+        const other =
+          memberAt(nodes, claim?.masterAddress ?? null)?.name ?? claim?.masterAddress ?? 'the other masters';
+        const text = `${name} has lost its link to ${other} and is missing the writes made there`;
+        return createReason('redis.link-down', 'degraded', name, text);
       });
   }
   const accepting = masters.filter(({ claim }) => claim?.full === undefined);
   if (masters.length > 1 && accepting.length < 2) {
-    return masters
-      .filter((node) => node !== master)
-      .map(({ name }) =>
-        createReason('redis', 'degraded', name, `${name} says that it is master too; it refuses writes`),
-      );
+    const text = 'also reports being master, but it rejects writes';
+    const stale = masters.filter((node) => node !== master);
+    return stale.map(({ name }) => createReason('redis.multiple-primaries', 'degraded', name, `${name} ${text}`));
   }
   if (masters.length > 1) {
     const names = accepting.map((node) => node.name);
-    const all = `${list(names)} ${names.length > 2 ? 'all' : 'both'} accept writes, and all but one side's will be lost`;
-    const sentinelHint = sentinels?.master != null ? `; the Sentinels name ${sentinels.master}` : '';
-    return [createReason('redis', 'down', names.find((name) => name !== expected) ?? null, `${all}${sentinelHint}`)];
+    const [quantifier, losers] = names.length > 2 ? ['all', 'all but one'] : ['both', 'one'];
+    const text = `split brain: ${list(names)} ${quantifier} accept writes; writes to ${losers} will be lost`;
+    const hint = sentinels?.master != null ? `; the Sentinels report ${sentinels.master} as master` : '';
+    return [createReason('redis.split-brain', 'down', names.find((name) => name !== expected) ?? null, text + hint)];
   }
   const answering = nodes.filter((node) => node.presence === 'current');
   const lost = nodes.find((node) => node.name === expected);
   if (master === null) {
     if (answering.length === 0 || (lost !== undefined && isKnownDown(lost))) return []; // see memberReasons
     const followed = answering.flatMap(({ claim }) => (claim?.link === 'up' ? (claim.masterAddress ?? []) : []));
-    const elsewhere = followed.find((address) => memberAt(nodes, address) === null);
-    if (elsewhere !== undefined)
-      return [createReason('redis', 'degraded', null, `the master is ${elsewhere}, which is no container here`)];
-    return [
-      createReason(
-        'redis',
-        'down',
-        null,
-        `no Redis node is master: ${list(answering.map((node) => node.name))} only follow${answering.length > 1 ? '' : 's'}`,
-      ),
-    ];
+    const external = followed.find((address) => memberAt(nodes, address) === null);
+    const externalText = `the master ${external} is not a container in this stack`;
+    if (external !== undefined) return [createReason('redis.leader-not-monitored', 'degraded', null, externalText)];
+    const replicas = `${list(answering.map(({ name }) => name))} ${answering.length > 1 ? 'are replicas' : 'is a replica'}`;
+    return [createReason('redis.no-leader', 'down', null, `Redis has no master: ${replicas}`)];
   }
   if (sentinels?.master != null && sentinels.master !== master.name) {
-    const text = `${master.name} says that it is master, the Sentinels name ${sentinels.master}`;
-    return [createReason('redis', 'degraded', master.name, text)];
+    const text = `${master.name} reports being master, but the Sentinels report ${sentinels.master} as master`;
+    return [createReason('redis.leader-disagreement', 'degraded', master.name, text)];
   }
   return [];
 }
@@ -191,27 +176,17 @@ function masterReasons(
 const electionMs = 15_000;
 
 /** A master that is down makes Redis "down" until another node has taken over. */
-function masterDownReason(
-  node: RedisNode,
-  expected: string | null,
-  masters: readonly RedisNode[],
-  sentinels: SentinelConsensus | null,
-  nodes: readonly RedisNode[],
-) {
-  if (node.name !== expected || masters.length > 0) return null;
-  if (!isKnownDown(node)) {
-    return sentinels?.odown ? { level: 'down' as const, ending: '; Sentinels agree that it is down' } : null;
-  }
+function masterDownReason(node: RedisNode, sentinels: SentinelConsensus | null, nodes: readonly RedisNode[]) {
+  const down = (detail: string) => ({ code: 'redis.leader-down', level: 'down', ending: `; ${detail}` }) as const;
+  if (!isKnownDown(node)) return sentinels?.odown ? down('the Sentinels agree that it is down') : null;
+  if (sentinels === null) return down('there are no Sentinels to fail over');
+  if (!sentinels.canElect) return down('too few Sentinels are available to fail over');
   const replicas = nodes.filter((one) => one !== node && one.presence === 'current');
-  const barred = replicas.length > 0 && replicas.every(({ claim }) => claim?.neverMaster === true);
-  const gaveUp = sentinels?.againMs != null && (node.silentMs ?? 0) > electionMs;
-  const electing = barred
-    ? '; no replica may take over (replica-priority 0)'
-    : gaveUp
-      ? `; Sentinels have promoted nobody, and try again within ${duration(sentinels.againMs)}`
-      : '; Sentinels have not agreed on a new one yet';
-  const canElect = sentinels?.canElect ? electing : '; too few Sentinels to elect another';
-  return { level: 'down' as const, ending: sentinels === null ? '; without Sentinels nothing replaces it' : canElect };
+  if (replicas.length > 0 && replicas.every(({ claim }) => claim?.neverMaster === true))
+    return down('no replica can be promoted (replica-priority 0)');
+  if (sentinels.againMs !== null && (node.silentMs ?? 0) > electionMs)
+    return down(`the Sentinels have not promoted a replica and will retry within ${duration(sentinels.againMs)}`);
+  return down('the Sentinels have not elected a new master yet');
 }
 
 function roleOf(node: RedisNode, master: RedisNode | null, expected: string | null): string | null {
@@ -232,25 +207,29 @@ function replicaReasons(nodes: readonly RedisNode[], master: RedisNode, withSent
     if (status === null || status.role !== 'slave' || node === master) return [];
     const subject = nameWithRole(node.name, 'replica');
     const followed = memberAt(nodes, status.masterAddress);
-    const reason = (text: string) => [createReason('redis', 'degraded', node.name, `${subject} ${text}`)];
+    const reason = (code: ReasonCode, text: string) => [
+      createReason(code, 'degraded', node.name, `${subject} ${text}`),
+    ];
     // Without Sentinels, chained replication is assumed to be intentional.
     const chained = !withSentinels && followed?.claim?.role === 'slave';
     if (followed !== master && !chained) {
-      return reason(`follows ${followed?.name ?? status.masterAddress ?? 'nobody'}, not the master ${master.name}`);
+      const source = followed?.name ?? status.masterAddress ?? 'an unknown node';
+      return reason('redis.wrong-master', `replicates from ${source} instead of the master ${master.name}`);
     }
-    if (status.link === 'down') return reason(`has lost its link to ${followed?.name ?? master.name}`);
+    if (status.link === 'down')
+      return reason('redis.link-down', `has lost its link to ${followed?.name ?? master.name}`);
     const lag = redisLagOf(node, master, nodes) ?? 0;
-    return lag > maxLagBytes ? reason(`is ${bytes(lag)} behind`) : [];
+    return lag > maxLagBytes ? reason('redis.replica-lagging', `is ${bytes(lag)} behind`) : [];
   });
 }
 
 function loadingReasons(nodes: readonly RedisNode[], master: RedisNode | null): readonly Reason[] {
   return nodes.flatMap((node) => {
     if (node.presence !== 'current' || node.claim?.loading !== true) return [];
-    const leads = node === master;
-    const role = leads ? 'master' : node.claim.role === 'slave' ? 'replica' : null;
-    const text = `${nameWithRole(node.name, role)} is loading its data${leads ? ' and refuses commands' : ''}`;
-    return [createReason('redis', leads ? 'down' : 'degraded', node.name, text)];
+    const isMaster = node === master;
+    const role = isMaster ? 'master' : node.claim.role === 'slave' ? 'replica' : null;
+    const text = `${nameWithRole(node.name, role)} is loading its data${isMaster ? ' and rejects commands' : ''}`;
+    return [createReason('redis.loading', isMaster ? 'down' : 'degraded', node.name, text)];
   });
 }
 
@@ -258,27 +237,30 @@ function loadingReasons(nodes: readonly RedisNode[], master: RedisNode | null): 
 function writeRefusalReasons(master: RedisNode): readonly Reason[] {
   const status = master.presence === 'current' ? master.claim : null;
   if (status?.full === undefined) return [];
-  const messages: Readonly<Record<typeof status.full, readonly [why: string, mend: string]>> = {
-    memory: [`its ${bytes(status.maxMemoryBytes)} of memory are full`, 'Remove keys, or raise maxmemory'],
-    disk: ['its disk takes nothing', 'Make room on its disk; it goes on by itself'],
+  const causes: Readonly<Record<typeof status.full, readonly [code: ReasonCode, why: string, fix: string]>> = {
+    memory: [
+      'redis.out-of-memory',
+      `memory is full (${bytes(status.maxMemoryBytes)})`,
+      'Delete keys or raise maxmemory',
+    ],
+    disk: ['redis.disk-error', 'disk writes fail', 'Free up disk space; Redis then recovers automatically'],
     snapshot: [
-      'its last snapshot could not be written (stop-writes-on-bgsave-error)',
-      'Make room in its folder, and the folder writable, then: redis-cli bgsave',
+      'redis.snapshot-failed',
+      'the last snapshot could not be written (stop-writes-on-bgsave-error)',
+      'Make sure that the data directory is writable and has free space, then run: redis-cli bgsave',
     ],
     replicas: [
-      'fewer replicas keep up than it wants (min-replicas-to-write)',
-      'Bring its replicas back, or lower min-replicas-to-write',
+      'redis.too-few-replicas',
+      'too few replicas are in sync (min-replicas-to-write)',
+      'Restore the replicas or lower min-replicas-to-write',
     ],
     cluster: [
-      'its cluster lacks nodes that hold a part of the keys (CLUSTERDOWN)',
-      'Start the nodes that are missing: redis-cli --cluster check HOST:PORT',
+      'redis.cluster-down',
+      'some hash slots have no node (CLUSTERDOWN)',
+      'Start the missing nodes; to find them, run: redis-cli --cluster check HOST:PORT',
     ],
   };
-  const [why, mend] = messages[status.full];
-  return [
-    {
-      ...createReason('redis', 'down', master.name, `${nameWithRole(master.name, 'master')} refuses writes: ${why}`),
-      mend,
-    },
-  ];
+  const [code, why, mend] = causes[status.full];
+  const text = `${nameWithRole(master.name, 'master')} rejects writes: ${why}`;
+  return [{ ...createReason(code, 'down', master.name, text), mend }];
 }

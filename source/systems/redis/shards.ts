@@ -41,18 +41,25 @@ export function assessShards(snapshot: Snapshot): { report: RedisReport; reasons
   );
   const reasons = [
     ...(lost || nodes.every(isKnownDown)
-      ? [createReason('redis', 'down', null, clusterDownText(shards, view, nodes))]
+      ? [createReason('redis.cluster-down', 'down', null, clusterDownText(shards, view, nodes))]
       : []),
     ...(unknown && !nodes.every(isStartingOrPending)
-      ? [createReason('redis', 'unknown', null, 'no node of the Redis Cluster answers, so what it does is unknown')]
+      ? [
+          createReason(
+            'redis.state-unknown',
+            'unknown',
+            null,
+            'no Redis Cluster node is responding, so its state is unknown',
+          ),
+        ]
       : []),
     ...memberReasons(nodes, { system: 'redis', role: roleOf, unknown, canLose: lost || unknown ? null : canLose }),
     ...memberReasons(others, { system: 'redis', role: () => null, unknown: false, canLose: null }),
     ...(lost || unknown
       ? []
       : unreplicatedShards.map(({ master, slots }) => {
-          const text = `${master?.name} has no replica now: ${formatSlotShare(slots)} of the keys would be lost with it`;
-          return createReason('redis', 'degraded', master?.name ?? null, text);
+          const text = `${master?.name} has no working replica: ${formatSlotShare(slots)} of the keys would be lost if it failed`;
+          return createReason('redis.no-replica', 'degraded', master?.name ?? null, text);
         })),
   ];
   const report: RedisReport = {
@@ -101,18 +108,18 @@ function toleranceOf(shards: readonly Shard[]): number {
 
 /** Describes the outage. Nodes that are down are listed by member name, because a stopped container loses its address. */
 function clusterDownText(shards: readonly Shard[], view: RedisCluster, nodes: readonly RedisNode[]): string {
-  const refuses = 'the Redis Cluster refuses commands (CLUSTERDOWN)';
+  const headline = 'the Redis Cluster rejects commands (CLUSTERDOWN)';
   if (shards.length === 0)
-    return `${refuses}: no node has any keys yet; make it: redis-cli --cluster create HOST:PORT …`;
+    return `${headline}: no hash slots are assigned; create the cluster: redis-cli --cluster create HOST:PORT …`;
   const gone = shards.filter((shard) =>
     [shard.master, ...shard.replicas].every((node) => node === null || isKnownDown(node)),
   );
   const slots = gone.reduce((sum, shard) => sum + shard.slots, 0);
   const failed = view.nodes.filter((node) => node.failed).length;
   const why =
-    slots > 0 ? `${formatSlotShare(slots)} of its keys have no node left` : `${plural(failed, 'node')} failed`;
+    slots > 0 ? `${formatSlotShare(slots)} of the keys have no running node` : `${plural(failed, 'node')} failed`;
   const out = nodes.filter(isKnownDown).map(({ name }) => name);
-  return `${refuses}: ${why}${out.length === 0 ? '' : `; out are ${list(out)}`}`;
+  return `${headline}: ${why}${out.length === 0 ? '' : `; ${list(out)} ${out.length > 1 ? 'are' : 'is'} down`}`;
 }
 
 const formatSlotShare = (slots: number): string => `${Math.round((100 * slots) / allSlots)} %`;

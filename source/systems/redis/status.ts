@@ -6,17 +6,13 @@ import { nameCell, noteCell, type StatusTableSpec, valueIfCurrent } from '../kit
 export const status: StatusTableSpec<RedisReport> = {
   facts: (report) => [
     report.masters === undefined ? `master ${report.master ?? 'none'}` : `masters ${format.list(report.masters)}`,
-    ...(report.masterName === null ? [] : [`known as ${report.masterName}`]),
+    ...(report.masterName === null ? [] : [`master name ${report.masterName}`]),
   ],
   columns: [
     'MEMBER',
     'ROLE',
     'LINK',
-    rightCell('OFFSET'),
-    rightCell('LAG'),
-    rightCell('OPS/S'),
-    rightCell('MEM'),
-    rightCell('CLIENTS'),
+    ...['OFFSET', 'LAG', 'OPS/S', 'MEM', 'CLIENTS'].map((title) => rightCell(title)),
     'NOTE',
   ],
   cells: (row, report) => [

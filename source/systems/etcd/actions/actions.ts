@@ -6,6 +6,8 @@ import { rejoin } from './rejoin.ts';
 import { etcdSnapshot } from './snapshot.ts';
 import { defragment, disarm, freeSpace } from './space.ts';
 
+const noCandidate = 'no other member can become the leader';
+
 const moveLeader: Action = {
   scope: 'cluster',
   system: 'etcd',
@@ -13,25 +15,25 @@ const moveLeader: Action = {
   ask: null,
   id: 'etcd.move-leader',
   label: 'Move leader',
-  does: 'Hands leadership of etcd to another member.',
+  does: 'Transfers etcd leadership to another member.',
   danger: 'disrupts',
   unavailable(_target, seen) {
-    if (seen.report.etcd?.leader == null) return 'nobody leads';
-    return etcdLeadership.heirs(seen, []).length > 0 ? null : 'nobody is there to take over';
+    if (seen.report.etcd?.leader == null) return 'etcd has no leader';
+    return etcdLeadership.heirs(seen, []).length > 0 ? null : noCandidate;
   },
   async preview({ seen }) {
     const leader = seen.report.etcd?.leader ?? '';
     const candidates = etcdLeadership.heirs(seen, []);
-    if (candidates.length === 0) return refusedPreview('nobody is there to take over');
+    if (candidates.length === 0) return refusedPreview(noCandidate);
     return previewOf({
-      effects: [`${leader} hands over; etcd goes on, and nobody outside notices.`],
+      effects: [`${leader} transfers leadership; etcd stays available and clients are not affected.`],
       literal: candidates.flatMap((candidate) => etcdLeadership.literal({ leader, candidate }, seen)),
       choices: candidates.map((name) => ({ id: name, label: `to ${name}` })),
     });
   },
   async run(running) {
     await handOver(running, etcdLeadership, { to: running.choice });
-    return `${running.choice} leads etcd`;
+    return `${running.choice} is now the etcd leader`;
   },
 };
 

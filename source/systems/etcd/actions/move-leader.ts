@@ -8,47 +8,37 @@ const statusTimeoutMs = 1_000;
 /** etcd itself limits the transfer to one election timeout, 1 s by default. */
 const transferTimeoutMs = 7_000;
 
+type Transfer = { readonly access: readonly Access[]; readonly to: string | null };
+
 /**
- * Transfers etcd leadership to the member `to` or, if null, to the first other responding voter, and returns a message.
- * Only the leader can do this, so it gets the request (etcd server/etcdserver/server.go, moveLeader). @throws
- * StackError
+ * Transfers leadership to `to` or, if null, to the first other responding voter, and returns a message. The request
+ * must go to the leader (etcd server/etcdserver/server.go, moveLeader). @throws StackError
  */
-export async function moveEtcdLeader({
-  access,
-  to,
-}: {
-  readonly access: readonly Access[];
-  readonly to: string | null;
-}): Promise<string> {
+export async function moveEtcdLeader({ access, to }: Transfer): Promise<string> {
   const members = access.filter(({ member, endpoint }) => member.system === 'etcd' && endpoint !== null);
-  const gateways = members.map((connection) => ({
-    name: connection.member.name,
-    gateway: openEtcdGateway(connection),
-  }));
+  const gateways = members.map((one) => ({ name: one.member.name, gateway: openEtcdGateway(one) }));
   try {
     const answers = await Promise.all(
       gateways.map(async ({ name, gateway }) => {
-        const status = await gateway.call('/v3/maintenance/status', {}, statusTimeoutMs).catch(() => null);
-        return { name, gateway, claim: status === null ? null : parseStatus(status, name) };
+        const body = await gateway.call('/v3/maintenance/status', {}, statusTimeoutMs).catch(() => null);
+        return body === null ? [] : [{ name, gateway, status: parseStatus(body, name) }];
       }),
     );
-    const answering = answers.flatMap(({ claim, ...rest }) => (claim === null ? [] : [{ ...rest, claim }]));
-    const leader = answering.find(({ claim }) => claim.leaderId === claim.memberId);
-    if (leader === undefined) throw new StackError('rejected', 'no etcd member that answers leads');
-    const target = answering.find(({ name, claim }) => name === (to ?? name) && canLead(claim, leader.claim));
+    const answering = answers.flat();
+    const leader = answering.find(({ status }) => status.leaderId === status.memberId);
+    if (leader === undefined) throw new StackError('rejected.no-leader', 'no responding etcd member is the leader');
+    const target = answering.find(({ name, status }) => name === (to ?? name) && canLead(status, leader.status));
     if (target === undefined) {
-      throw new StackError(
-        'rejected',
-        `${to ?? 'no other etcd member'} does not answer, leads already, or cannot vote`,
-      );
+      const why = to === null ? 'no other voter answered' : `${to} did not answer, is the leader or is a learner`;
+      throw new StackError('rejected.no-candidate', `cannot move the etcd leader: ${why}`);
     }
-    const targetID = BigInt(`0x${target.claim.memberId}`).toString();
+    const targetID = BigInt(`0x${target.status.memberId}`).toString();
     await leader.gateway.call('/v3/maintenance/transfer-leadership', { targetID }, transferTimeoutMs);
-    return `${leader.name} handed leadership to ${target.name}`;
+    return `${leader.name} transferred leadership to ${target.name}`;
   } finally {
     for (const { gateway } of gateways) gateway.close();
   }
 }
 
-const canLead = (claim: EtcdProbeResult, leader: EtcdProbeResult): boolean =>
-  claim.memberId !== leader.memberId && !claim.learner;
+const canLead = (status: EtcdProbeResult, leader: EtcdProbeResult): boolean =>
+  status.memberId !== leader.memberId && !status.learner;

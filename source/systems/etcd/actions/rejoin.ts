@@ -37,24 +37,25 @@ async function loadJoinConfig({ targets, means }: Pick<ActionContext, 'targets' 
   const [target] = targets;
   const details = (await means.containers()).find(({ container }) => container.name === target?.container);
   const service = details?.container.service ?? null;
-  if (details === undefined || service === null) throw new StackError('precondition', 'no Compose service made it');
+  if (details === undefined || service === null)
+    throw new StackError('precondition.not-compose', 'the container was not created by Docker Compose');
   if (isDataInside(details)) {
-    throw new StackError(
-      'precondition',
-      `${service} has no volume with a name, on which its new data could wait for it`,
-    );
+    throw new StackError('precondition.no-volume', `${service} has no named volume to keep its new data in`);
   }
   const { args, env } = configWithoutFiles(details, etcdDiscovery);
-  const set = (name: string): string | null => optionValue(args, name) ?? env[envVariableOf(name)] ?? null;
-  const [folder, urls] = [set('data-dir'), set('initial-advertise-peer-urls')];
+  const setting = (name: string): string | null => optionValue(args, name) ?? env[envVariableOf(name)] ?? null;
+  const [folder, urls] = [setting('data-dir'), setting('initial-advertise-peer-urls')];
   if (folder === null || urls === null) {
-    const what = folder === null ? 'where its data lies' : 'its address among the members';
-    throw new StackError('precondition', `${what} is not configured from outside`);
+    const flag = folder === null ? '--data-dir' : '--initial-advertise-peer-urls';
+    throw new StackError(
+      'precondition.setting-unknown',
+      `${flag} is not set in the container's command or environment`,
+    );
   }
   return {
     service,
     container: details.container.name,
-    name: set('name') ?? 'default',
+    name: setting('name') ?? 'default',
     peerUrls: urls.split(','),
     data: `${folder.replace(/\/$/, '')}/member`,
     argv: details.argv,
@@ -69,23 +70,23 @@ const wipeDataArgs = ({ service, data }: JoinConfig): readonly string[] => [
 ];
 
 /** Deletes the member's data. A missing `rm` (image without a shell) is tolerated: a lost volume leaves nothing to delete. */
-async function wipeData(joiner: JoinConfig, { means, say }: ActionRunContext): Promise<void> {
+async function wipeData(config: JoinConfig, { means, say }: ActionRunContext): Promise<void> {
   const { runComposeCommand } = await importCompose();
   try {
-    await runComposeCommand(means, wipeDataArgs(joiner), { what: `emptying ${joiner.data}` });
-    say(`${joiner.service} stopped, its data thrown away`);
+    await runComposeCommand(means, wipeDataArgs(config), { what: `emptying ${config.data}` });
+    say(`${config.service} stopped and its data deleted`);
   } catch (error) {
     if (!(error instanceof StackError) || !/executable file not found|no such file or directory/.test(error.message))
       throw error;
-    say(`${joiner.service} stopped; its image has no rm, so what lies in ${joiner.data} stays`);
+    say(`${config.service} stopped; ${config.data} was not deleted because the image has no rm command`);
   }
 }
 
 const joinContainerName = ({ container }: JoinConfig): string => `${container}-joins`;
 
 /** Compose arguments for a one-off join container. Existing flags are rewritten, as etcd rejects a setting given twice. */
-function joinArgs(joiner: JoinConfig, settings: Readonly<Record<string, string>>): readonly string[] {
-  let [program = '', ...args] = joiner.argv;
+function joinArgs(config: JoinConfig, settings: Readonly<Record<string, string>>): readonly string[] {
+  let [program = '', ...args] = config.argv;
   const env: string[] = [];
   for (const [name, value] of Object.entries(settings)) {
     const flag = new RegExp(`(--?${name}(?:=|\\s+))[^\\s"']+`);
@@ -95,9 +96,9 @@ function joinArgs(joiner: JoinConfig, settings: Readonly<Record<string, string>>
     else env.push('--env', `${envVariableOf(name)}=${value}`);
   }
   return [
-    ...['run', '--rm', '--detach', '--no-deps', '--use-aliases', '--name', joinContainerName(joiner)],
+    ...['run', '--rm', '--detach', '--no-deps', '--use-aliases', '--name', joinContainerName(config)],
     ...env,
-    ...['--entrypoint', program, joiner.service, ...args],
+    ...['--entrypoint', program, config.service, ...args],
   ];
 }
 
@@ -113,53 +114,46 @@ const isSameMember = ({ name, peerUrls }: JoinConfig, peer: EtcdPeer): boolean =
   peer.name === name || peer.peerUrls.some((url) => peerUrls.includes(url));
 
 /** Removes the member from the cluster and adds it again, which gives it a new id. Returns the new member list. */
-async function readdMember(
-  joiner: JoinConfig,
-  { means, say }: ActionRunContext,
-  at: string,
-): Promise<readonly EtcdPeer[]> {
-  const old = (await fetchMemberList(means, at)).find((peer) => isSameMember(joiner, peer));
+async function readdMember(config: JoinConfig, { means, say }: ActionRunContext, at: string) {
+  const old = (await fetchMemberList(means, at)).find((peer) => isSameMember(config, peer));
   if (old !== undefined) {
     const ID = BigInt(`0x${old.memberId}`).toString();
     await callEtcd(means, at, '/v3/cluster/member/remove', { ID }, callTimeoutMs);
-    say(`${joiner.service} taken out of the cluster`);
+    say(`${config.service} removed from the cluster`);
   }
-  const add = () => callEtcd(means, at, '/v3/cluster/member/add', { peerURLs: joiner.peerUrls }, callTimeoutMs);
-  const added = await pollUntil(
-    () =>
-      add().catch((error: unknown) => {
-        if (error instanceof StackError && /unhealthy cluster/.test(error.message)) return null;
-        throw error;
-      }),
-    { everyMs: 1_000, deadlineMs: memberAddTimeoutMs, what: 'etcd takes a new member in' },
-  );
-  say(`${joiner.service} added anew`);
+  const add = () => callEtcd(means, at, '/v3/cluster/member/add', { peerURLs: config.peerUrls }, callTimeoutMs);
+  const retryIfUnhealthy = (error: unknown): null => {
+    if (error instanceof StackError && /unhealthy cluster/.test(error.message)) return null;
+    throw error;
+  };
+  const what = 'etcd accepts the new member';
+  const added = await pollUntil(() => add().catch(retryIfUnhealthy), {
+    everyMs: 1_000,
+    deadlineMs: memberAddTimeoutMs,
+    what,
+  });
+  say(`${config.service} added as a new member`);
   return parseEtcdMemberList(added);
 }
 
 /** Starts the member once with the join settings. Later starts read the membership from the data directory. */
-async function joinOnce(joiner: JoinConfig, running: ActionRunContext, at: string): Promise<void> {
+async function joinOnce(config: JoinConfig, running: ActionRunContext, at: string): Promise<void> {
   const { means } = running;
-  const [{ runComposeCommand }, roster] = await Promise.all([importCompose(), readdMember(joiner, running, at)]);
-  const members = roster.flatMap((peer) => peer.peerUrls.map((url) => `${peer.name || joiner.name}=${url}`));
-  await runComposeCommand(means, joinArgs(joiner, existingClusterSettings(members.join())), {
-    what: `starting ${joiner.service} once`,
-  });
+  const [{ runComposeCommand }, peers] = await Promise.all([importCompose(), readdMember(config, running, at)]);
+  const members = peers.flatMap((peer) => peer.peerUrls.map((url) => `${peer.name || config.name}=${url}`));
+  const what = `starting ${config.service} in a temporary container`;
+  await runComposeCommand(means, joinArgs(config, existingClusterSettings(members.join())), { what });
   const joined = async () =>
-    (await fetchMemberList(means, at)).some((peer) => isSameMember(joiner, peer) && peer.name !== '') ? true : null;
-  await pollUntil(joined, { everyMs: 300, deadlineMs: joinTimeoutMs, what: `${joiner.service} has joined` });
+    (await fetchMemberList(means, at)).some((peer) => isSameMember(config, peer) && peer.name !== '') ? true : null;
+  await pollUntil(joined, { everyMs: 300, deadlineMs: joinTimeoutMs, what: `${config.service} has joined` });
 }
 
 /** Runs `work` with the member's container stopped, and always restarts it. The undo is journaled in case we are killed. */
-async function withContainerStopped(
-  joiner: JoinConfig,
-  { means }: ActionRunContext,
-  work: () => Promise<void>,
-): Promise<void> {
-  const { service, container } = joiner;
-  const once = joinContainerName(joiner);
-  const release = await means.keep(`${service} joins its cluster anew`, [
-    { op: 'end', container: once, name: once },
+async function withContainerStopped(config: JoinConfig, { means }: ActionRunContext, work: () => Promise<void>) {
+  const { service, container } = config;
+  const temporary = joinContainerName(config);
+  const release = await means.keep(`${service} rejoins its cluster`, [
+    { op: 'end', container: temporary, name: temporary },
     { op: 'start', container, name: service },
   ]);
   try {
@@ -168,11 +162,10 @@ async function withContainerStopped(
   } finally {
     let left = true;
     try {
-      await means.cli(['rm', '--force', once]); // safe: every acknowledged write is already on disk
+      await means.cli(['rm', '--force', temporary]); // safe: every acknowledged write is already on disk
       await means.engine.control.start(container);
-      left = (await means.containers()).some(
-        ({ container: { name, state } }) => name === container && state === 'exited',
-      );
+      const containers = (await means.containers()).map((details) => details.container);
+      left = containers.some(({ name, state }) => name === container && state === 'exited');
     } finally {
       await release({ left });
     }
@@ -182,7 +175,7 @@ async function withContainerStopped(
 export const rejoin: Action = {
   id: 'etcd.rejoin',
   label: 'Rejoin cluster',
-  does: 'Takes this member out of the cluster, throws its data away, and adds it anew; it copies the others.',
+  does: 'Removes this member from the cluster, deletes its data and adds it again, so that it copies the data from the others.',
   scope: 'member',
   system: 'etcd',
   danger: 'destroys',
@@ -191,29 +184,29 @@ export const rejoin: Action = {
   unavailable(target, seen) {
     const name = target.member ?? target.name;
     const { leader = null, quorum = { healthy: 0, needed: 1 } } = seen.report.etcd ?? {};
-    if (leader === null || quorum.healthy < quorum.needed) return 'without a quorum nobody can take it in';
-    if (leader === name) return 'it leads: move the leader first';
+    if (leader === null || quorum.healthy < quorum.needed) return 'etcd cannot add a member without a quorum';
+    if (leader === name) return 'this member is the leader: use "Move leader" first';
     const isUnhealthy = seen.report.verdict.reasons.some(({ system, member }) => system === 'etcd' && member === name);
-    return isUnhealthy ? null : 'nothing is wrong with it';
+    return isUnhealthy ? null : 'this member is healthy';
   },
   async preview(given) {
     const { seen, means } = given;
     const at = respondingMembers('etcd', seen).find((name) => name !== given.targets[0]?.member);
-    if (at === undefined) return refusedPreview('no other member answers');
-    const [joiner] = await Promise.all([loadJoinConfig(given), means.compose()]);
-    const { service, container, peerUrls } = joiner;
+    if (at === undefined) return refusedPreview('no other etcd member is responding');
+    const [config] = await Promise.all([loadJoinConfig(given), means.compose()]);
+    const { service, container, peerUrls } = config;
     return previewOf({
       effects: [
-        `${service} loses what it has and copies the database of the others, who go on; awaited until it is healthy.`,
-        'Until then no more members may be lost than now.',
+        `${service} loses its data and copies the database from the other members, which keep running.`,
+        'The action waits until the member is healthy. Until then, etcd can lose no more members than it can now.',
       ],
       literal: [
         `docker stop ${container}`,
-        `docker compose ${wipeDataArgs(joiner).join(' ')}`,
-        `POST /v3/cluster/member/remove {"ID":"…"}   # at ${at}: the id of ${service}`,
+        `docker compose ${wipeDataArgs(config).join(' ')}`,
+        `POST /v3/cluster/member/remove {"ID":"…"}   # on ${at}, with the ID of ${service}`,
         `POST /v3/cluster/member/add ${JSON.stringify({ peerURLs: peerUrls })}`,
-        `docker compose ${joinArgs(joiner, existingClusterSettings('…')).join(' ')}`,
-        `docker rm --force ${joinContainerName(joiner)}   # once it has joined`,
+        `docker compose ${joinArgs(config, existingClusterSettings('…')).join(' ')}`,
+        `docker rm --force ${joinContainerName(config)}   # once it has joined`,
         `docker start ${container}`,
       ],
       choices: [{ id: 'go', label: 'rejoin' }],
@@ -222,14 +215,14 @@ export const rejoin: Action = {
   async run(running) {
     const { means, say, seen, signal } = running;
     const before = means.seen() ?? seen;
-    const joiner = await loadJoinConfig(running);
-    const { service } = joiner;
+    const config = await loadJoinConfig(running);
+    const { service } = config;
     const at = respondingMembers('etcd', before).find((name) => name !== running.targets[0]?.member) ?? '';
     signal.throwIfAborted(); // last chance to abort: from here on, recovery means finishing
-    await withContainerStopped(joiner, running, async () => {
-      await wipeData(joiner, running);
-      await joinOnce(joiner, running, at);
-      say(`${service} has joined, and starts as ever`);
+    await withContainerStopped(config, running, async () => {
+      await wipeData(config, running);
+      await joinOnce(config, running, at);
+      say(`${service} has joined and is starting with its normal configuration`);
     });
     const since = Date.now();
     await waitUntilHealthy(running, memberTarget('etcd', running.targets[0]?.member ?? service, before), since);

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { basename } from 'node:path';
 import type { Writable } from 'node:stream';
-import { StackError } from '../../../base/errors.ts';
+import { type ErrorCode, StackError } from '../../../base/errors.ts';
 import { bytes } from '../../../base/format.ts';
 import { respondingMembers } from '../../kit/actions/targets.ts';
 import { checkOutputPath, resolveUserPath, writeFileAtomically } from '../../kit/atomic-file.ts';
@@ -14,8 +14,6 @@ import type { EtcdGateway } from '../ask/gateway.ts';
 const idleTimeoutMs = 20_000;
 /** Size of the SHA-256 digest that etcd appends to the database (server/etcdserver/api/v3rpc/maintenance.go, Snapshot). */
 const digestBytes = 32;
-
-const literal = 'POST /v3/maintenance/snapshot {}';
 
 /** Picks a responding follower, or else any responding member; null if none responds. */
 function pickSnapshotSource(seen: StackState): string | null {
@@ -35,27 +33,31 @@ export async function saveSnapshot(gateway: EtcdGateway, file: Writable, signal:
   const writeChunk = async (chunk: Buffer) => {
     timer.refresh();
     size += chunk.length;
-    const seen = Buffer.concat([tail, chunk]);
-    const known = Math.max(0, seen.length - digestBytes);
-    hash.update(seen.subarray(0, known));
-    tail = Buffer.from(seen.subarray(known));
+    const unhashed = Buffer.concat([tail, chunk]);
+    const end = Math.max(0, unhashed.length - digestBytes);
+    hash.update(unhashed.subarray(0, end));
+    tail = Buffer.from(unhashed.subarray(end));
     if (!file.write(chunk)) await once(file, 'drain', { signal });
   };
+  const notSaved = (code: ErrorCode, why: string, cause?: unknown) =>
+    new StackError(code, `snapshot not saved: ${why}`, { cause });
   try {
     await gateway.snapshot(writeChunk, AbortSignal.any([signal, idleAbort.signal]));
   } catch (error) {
-    if (signal.aborted) throw new StackError('precondition', 'interrupted: nothing was kept', { cause: error });
-    if (idleAbort.signal.aborted) {
-      const what = `${gateway.subject} sent nothing for ${idleTimeoutMs / 1_000} s: nothing was kept`;
-      throw new StackError('timeout', what, { cause: error });
-    }
+    if (signal.aborted) throw notSaved('precondition.interrupted', 'interrupted', error);
+    if (idleAbort.signal.aborted)
+      throw notSaved(
+        'timeout.snapshot-stalled',
+        `${gateway.subject} sent no data for ${idleTimeoutMs / 1_000} s`,
+        error,
+      );
     if (error instanceof StackError || (error as { syscall?: unknown }).syscall === 'write') throw error;
-    throw new StackError('closed', `${gateway.subject} was lost in the middle: nothing was kept`, { cause: error });
+    throw notSaved('closed.snapshot-incomplete', `lost the connection to ${gateway.subject}`, error);
   } finally {
     clearTimeout(timer);
   }
   if (size <= digestBytes || !hash.digest().equals(tail)) {
-    throw new StackError('garbage', `what ${gateway.subject} sent is not whole: nothing was kept`);
+    throw notSaved('garbage.checksum-mismatch', `the data from ${gateway.subject} does not match its checksum`);
   }
   return size;
 }
@@ -63,26 +65,26 @@ export async function saveSnapshot(gateway: EtcdGateway, file: Writable, signal:
 export const etcdSnapshot: Action = {
   id: 'etcd.snapshot',
   label: 'Save snapshot',
-  does: 'Writes the whole database of etcd to a file, from which `etcdutl snapshot restore` makes a member.',
+  does: 'Saves the whole etcd database to a file that `etcdutl snapshot restore` can restore.',
   scope: 'cluster',
   system: 'etcd',
   danger: 'safe',
   many: false,
   ask: { what: 'File', hint: 'etcd.db', initial: '' },
-  unavailable: (_target, seen) => (respondingMembers('etcd', seen).length > 0 ? null : 'nobody answers'),
+  unavailable: (_target, seen) => (respondingMembers('etcd', seen).length > 0 ? null : 'no etcd member is responding'),
   async preview({ input, seen }) {
-    if (input.trim() === '') return refusedPreview('say which file');
+    if (input.trim() === '') return refusedPreview('enter a file name');
     const path = resolveUserPath(input.trim());
     const [{ exists, obstacle }, member] = [await checkOutputPath(path), pickSnapshotSource(seen)];
     if (obstacle !== null) return refusedPreview(obstacle);
-    if (member === null) return refusedPreview('nobody answers');
+    if (member === null) return refusedPreview('no etcd member is responding');
     const size = seen.report.etcd?.members.find(({ name }) => name === member)?.dbBytes ?? null;
     return previewOf({
       effects: [
-        `${member} sends its database${size === null ? '' : `, ${bytes(size)}`}; everybody goes on.`,
-        ...(exists ? [`${path} is there already, and would be replaced once the new one is whole.`] : []),
+        `${member} sends its database${size === null ? '' : `, ${bytes(size)}`}; clients are not affected.`,
+        ...(exists ? [`${path} already exists and will be replaced when the new snapshot is complete.`] : []),
       ],
-      literal: [`${literal}   # at ${member}, into ${path}`],
+      literal: [`POST /v3/maintenance/snapshot {}   # on ${member}, saved to ${path}`],
       choices: exists ? [cancelChoice, { id: 'replace', label: 'replace it' }] : [{ id: 'go', label: 'save' }],
     });
   },
@@ -90,19 +92,16 @@ export const etcdSnapshot: Action = {
     if (choice === cancelChoice.id) return cancelledMessage;
     const path = resolveUserPath(input.trim());
     if (choice === 'go' && (await checkOutputPath(path)).exists) {
-      throw new StackError('precondition', `${path} is there by now; nothing was done`);
+      throw new StackError('precondition.file-exists', `snapshot not saved: ${path} was created in the meantime`);
     }
-    const now = means.seen() ?? seen;
-    const member = pickSnapshotSource(now);
-    const connection = (await means.access()).find(
-      (access) => access.member.system === 'etcd' && access.member.name === member,
-    );
-    if (connection === undefined) throw new StackError('unreachable', 'no etcd member that answers can be reached');
+    const member = pickSnapshotSource(means.seen() ?? seen);
+    const connection = (await means.access()).find(({ member: one }) => one.system === 'etcd' && one.name === member);
+    if (connection === undefined) throw new StackError('unreachable.no-member', 'cannot reach any etcd member');
     const { openEtcdGateway } = await import('../ask/gateway.ts');
     const gateway = openEtcdGateway(connection);
     try {
       const size = await writeFileAtomically(path, (file) => saveSnapshot(gateway, file, signal));
-      return `${basename(path)}: ${bytes(size)} from ${member}, its digest is right`;
+      return `${basename(path)}: ${bytes(size)} from ${member}, checksum verified`;
     } finally {
       gateway.close();
     }

@@ -1,6 +1,5 @@
 import { StackError } from '../../../base/errors.ts';
 import { bytes, list } from '../../../base/format.ts';
-import type { Access } from '../../../engine/types.ts';
 import { untilSettled, waitUntilHealthy } from '../../kit/actions/health.ts';
 import { findMemberAccess, memberTarget, respondingMembers, sortForShutdown } from '../../kit/actions/targets.ts';
 import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
@@ -23,16 +22,9 @@ export async function callEtcd(
   body: object,
   deadlineMs: number,
 ): Promise<Fields> {
-  return withGateway(await findMemberAccess(means, 'etcd', name), (gateway) => gateway.call(path, body, deadlineMs));
-}
-
-async function withGateway<T>(
-  connection: Access,
-  use: (gateway: ReturnType<typeof openEtcdGateway>) => Promise<T>,
-): Promise<T> {
-  const gateway = openEtcdGateway(connection);
+  const gateway = openEtcdGateway(await findMemberAccess(means, 'etcd', name));
   try {
-    return await use(gateway);
+    return await gateway.call(path, body, deadlineMs);
   } finally {
     gateway.close();
   }
@@ -54,7 +46,8 @@ async function defragmentAll(running: ActionRunContext): Promise<number> {
   const names = membersLeaderLast(means.seen() ?? seen);
   let freed = 0;
   for (const [index, name] of names.entries()) {
-    if (signal.aborted) throw new StackError('precondition', `stopped: ${list(names.slice(index))} left as they were`);
+    if (signal.aborted)
+      throw new StackError('precondition.interrupted', `interrupted: ${list(names.slice(index))} not defragmented`);
     const before = means.seen() ?? seen;
     await callEtcd(means, name, '/v3/maintenance/defragment', {}, defragmentTimeoutMs);
     const since = Date.now();
@@ -63,28 +56,25 @@ async function defragmentAll(running: ActionRunContext): Promise<number> {
     await untilSettled(running, 'etcd', { before, since });
     const [from, to] = [sizeOf(name, before), sizeOf(name, after)];
     freed += Math.max(0, (from ?? 0) - (to ?? 0));
-    say(`${name} defragmented, ${bytes(from)} before, ${bytes(to)} now`);
+    say(`${name} defragmented from ${bytes(from)} to ${bytes(to)}`);
   }
   return freed;
 }
 
 const defragmentEffects = (names: readonly string[]): readonly string[] => [
-  'A member answers nobody while it rewrites its database, usually well under a second; the others go on.',
-  `One after the other, each awaited: ${list(names)}.`,
+  'Each member is unavailable while it rewrites its database, usually for less than a second; the others keep running.',
+  `Members are defragmented one at a time: ${list(names)}.`,
 ];
 const defragmentLiterals = (names: readonly string[]): readonly string[] =>
-  names.map((name) => `POST /v3/maintenance/defragment {}   # at ${name}`);
+  names.map((name) => `POST /v3/maintenance/defragment {}   # on ${name}`);
 
 export const defragment: Action = {
   ...base,
   id: 'etcd.defragment',
   label: 'Defragment',
-  does: 'Gives the space that etcd has freed back to the disk, one member after the other, the leader last.',
+  does: 'Returns unused space in the etcd database to the file system, one member at a time, the leader last.',
   danger: 'disrupts',
-  unavailable(_target, seen) {
-    if (seen.report.etcd?.leader == null) return 'nobody leads';
-    return null;
-  },
+  unavailable: (_target, seen) => (seen.report.etcd?.leader == null ? 'etcd has no leader' : null),
   async preview({ seen }) {
     const names = membersLeaderLast(seen);
     return previewOf({
@@ -116,41 +106,36 @@ async function disarmAll(
   const [at = ''] = membersLeaderLast(now);
   for (const alarm of alarmsOf(now).filter(isSelected)) {
     await callEtcd(means, at, '/v3/maintenance/alarm', { action: 'DEACTIVATE', ...alarm }, alarmTimeoutMs);
-    say(`${alarm.alarm} taken back`);
+    say(`${alarm.alarm} alarm disarmed`);
   }
-  await means.until((after) => !alarmsOf(after).some(isSelected), {
-    deadlineMs: 15_000,
-    what: 'no alarm is raised',
-    signal,
-  });
+  const what = 'the alarms are cleared';
+  await means.until((after) => !alarmsOf(after).some(isSelected), { deadlineMs: 15_000, what, signal });
 }
+
+const disarmLiteral = (alarm: object): string =>
+  `POST /v3/maintenance/alarm ${JSON.stringify({ action: 'DEACTIVATE', ...alarm })}`;
 
 export const disarm: Action = {
   ...base,
   id: 'etcd.disarm',
   label: 'Disarm alarm',
-  does: 'Takes back the alarms that keep etcd from writing.',
+  does: 'Clears the alarms that make etcd reject writes.',
   danger: 'disrupts',
-  unavailable: (_target, seen) => (alarmsOf(seen).length > 0 ? null : 'no alarm is raised'),
+  unavailable: (_target, seen) => (alarmsOf(seen).length > 0 ? null : 'no alarm is active'),
   async preview({ seen }) {
     const alarms = alarmsOf(seen);
     const [at] = membersLeaderLast(seen);
-    if (alarms.length === 0 || at === undefined) return refusedPreview('no alarm is raised');
-    const space = alarms.some(({ alarm }) => alarm === 'NOSPACE');
+    if (alarms.length === 0 || at === undefined) return refusedPreview('no alarm is active');
+    const warning = 'NOSPACE returns with the next write unless you compact and defragment first ("Free space").';
     return previewOf({
-      effects: [
-        'etcd takes writes again.',
-        ...(space ? ['NOSPACE comes back with the next write unless space was made first: compact, defragment.'] : []),
-      ],
-      literal: alarms.map(
-        (alarm) => `POST /v3/maintenance/alarm ${JSON.stringify({ action: 'DEACTIVATE', ...alarm })}`,
-      ),
+      effects: ['etcd accepts writes again.', ...(alarms.some(isNoSpaceAlarm) ? [warning] : [])],
+      literal: alarms.map(disarmLiteral),
       choices: [{ id: 'go', label: 'disarm' }],
     });
   },
   async run(running) {
     await disarmAll(running);
-    return 'no alarm is raised any more';
+    return 'all alarms are cleared';
   },
 };
 
@@ -161,7 +146,7 @@ export const freeSpace: Action = {
   ...base,
   id: 'etcd.free-space',
   label: 'Free space',
-  does: 'Drops the history that etcd keeps, gives its space back to the disk, and takes back the alarm for want of it.',
+  does: 'Compacts the key history, defragments every member and disarms the NOSPACE alarm.',
   danger: 'disrupts',
   unavailable: defragment.unavailable,
   async preview({ seen }) {
@@ -169,16 +154,16 @@ export const freeSpace: Action = {
     const alarms = alarmsOf(seen).filter(isNoSpaceAlarm);
     return previewOf({
       effects: [
-        'Keys stay as they are now; what they were before can no longer be read. Who watches them goes on.',
+        'Keys keep their current values, but older revisions can no longer be read. Watches continue.',
         ...defragmentEffects(names),
-        ...(alarms.length > 0 ? ['Then etcd takes writes again.'] : []),
+        ...(alarms.length > 0 ? ['Then etcd accepts writes again.'] : []),
       ],
       literal: [
-        'POST /v3/kv/compaction {"revision":"…","physical":true}   # the revision of now',
+        'POST /v3/kv/compaction {"revision":"…","physical":true}   # the current revision',
         ...defragmentLiterals(names),
-        ...alarms.map((alarm) => `POST /v3/maintenance/alarm ${JSON.stringify({ action: 'DEACTIVATE', ...alarm })}`),
+        ...alarms.map(disarmLiteral),
       ],
-      choices: [{ id: 'go', label: 'free it' }],
+      choices: [{ id: 'go', label: 'free space' }],
     });
   },
   async run(running) {
@@ -187,7 +172,7 @@ export const freeSpace: Action = {
     const { header } = await callEtcd(means, at, '/v3/maintenance/status', {}, alarmTimeoutMs);
     const revision = textOf(fieldsOf(header).revision);
     await callEtcd(means, at, '/v3/kv/compaction', { revision, physical: true }, defragmentTimeoutMs);
-    say(`history up to revision ${revision} dropped`);
+    say(`history compacted up to revision ${revision}`);
     const freed = await defragmentAll(running);
     if (alarmsOf(means.seen() ?? seen).some(isNoSpaceAlarm)) await disarmAll(running, isNoSpaceAlarm);
     return `${bytes(freed)} freed`;

@@ -31,9 +31,9 @@ export function openChannel(endpoint: Endpoint, tls: Tls): ManagedChannel {
     });
   };
   const host = endpoint.host.includes(':') ? `[${endpoint.host}]` : endpoint.host;
-  const trust = credentials.createInsecure();
-  const create = trust._createSecureConnector.bind(trust);
-  trust._createSecureConnector = (...given) => ({
+  const channelCredentials = credentials.createInsecure();
+  const create = channelCredentials._createSecureConnector.bind(channelCredentials);
+  channelCredentials._createSecureConnector = (...given) => ({
     ...create(...given),
     // Without this, grpc-js reconnects once more after the channel is closed.
     waitForReady: () => (closed ? Promise.reject(new Error('closed')) : Promise.resolve()),
@@ -47,7 +47,7 @@ export function openChannel(endpoint: Endpoint, tls: Tls): ManagedChannel {
       return { socket: secured, secure: true };
     },
   });
-  const channel = new Channel(`${host}:${endpoint.port}`, trust, {
+  const channel = new Channel(`${host}:${endpoint.port}`, channelCredentials, {
     'grpc.use_local_subchannel_pool': 1,
     'grpc.enable_retries': 0,
     'grpc.enable_channelz': 0,
@@ -66,26 +66,19 @@ export function openChannel(endpoint: Endpoint, tls: Tls): ManagedChannel {
   };
 }
 
-function handshake(
-  plain: Socket,
-  endpoint: Endpoint,
-  tls: Tls,
-  trackSocket: (socket: Socket) => void,
-): Promise<TLSSocket> {
+function handshake(plain: Socket, endpoint: Endpoint, tls: Tls, track: (socket: Socket) => void): Promise<TLSSocket> {
   return new Promise((resolve, reject) => {
-    const socket = connectTls({ socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls, endpoint) }, () =>
-      resolve(socket),
-    );
-    trackSocket(socket);
+    const options = { socket: plain, ALPNProtocols: ['h2'], ...tlsOptions(tls, endpoint) };
+    const socket = connectTls(options, () => resolve(socket));
+    track(socket);
     socket.once('error', reject);
-    socket.once('close', () => reject(new Error('closed during the TLS handshake')));
+    socket.once('close', () => reject(new Error('connection closed during the TLS handshake')));
   });
 }
 
 /**
- * Resolves once a TCP connection succeeds, or rejects with the socket error. This runs before a channel is opened,
- * because a connect that hangs inside grpc-js cannot be cancelled, and because it avoids gRPC entirely for a member
- * that is down. Tunnels are skipped, since their listener is ours and always accepts.
+ * Tests the TCP connection before a channel is opened: a connect that hangs inside grpc-js cannot be cancelled, and a
+ * member that is down needs no gRPC at all. Tunnels are skipped, since their listener is ours and always accepts.
  */
 export function checkTcpConnect(endpoint: Endpoint, signal: AbortSignal): Promise<void> {
   if (isTunnel(endpoint.via)) return Promise.resolve();

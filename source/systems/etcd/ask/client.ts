@@ -26,8 +26,7 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
     open: (endpoint) => openClient(endpoint, access),
     async ask(connection) {
       const startedAt = performance.now();
-      // The server-side deadline. It is later than our timeout, which closes the connection and excludes process
-      // stalls.
+      // The server-side deadline is later than our timeout, which closes the connection and excludes process stalls.
       const deadline = Date.now() + 4 * deadlineMs;
       const fail = (error: unknown): never => {
         const cause = connection.handshakeError();
@@ -39,7 +38,7 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
         // Request this after the status, because etcd3 closes the connection if it fails, as it does on a learner.
         const list = client.cluster.memberList({ linearizable: false }, { deadline });
         const answer = await nullOnFailure(list, Math.max(10, 0.8 * deadlineMs - (performance.now() - startedAt)));
-        if (answer === null) connection.spend();
+        if (answer === null) connection.invalidate();
         roster = answer === null ? roster : parseEtcdMemberList(answer);
         memberListFetchedAt = performance.now();
       }
@@ -52,7 +51,7 @@ export function openEtcdClientProbe(access: Access, deadlineMs: number): Probe<E
 type Client = ProbeConnection & {
   ready(deadline: number): Promise<Etcd3>;
   /** Marks the connection as unusable, so that the next probe reconnects. */
-  spend(): void;
+  invalidate(): void;
   handshakeError(): unknown;
 };
 
@@ -61,7 +60,7 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
   const closing = new AbortController();
   let managedChannel: ManagedChannel | null = null;
   let client: Etcd3 | null = null;
-  let isSpent = false;
+  let isInvalid = false;
   let token: { readonly text: string | null; readonly at: number } | null = null;
 
   return {
@@ -79,11 +78,11 @@ function openClient(endpoint: Endpoint, { tls, credentials: { username, password
       }
       return client;
     },
-    spend() {
-      isSpent = true;
+    invalidate() {
+      isInvalid = true;
     },
     handshakeError: () => managedChannel?.handshakeError() ?? null,
-    isDead: () => isSpent || (managedChannel?.isDead() ?? false),
+    isDead: () => isInvalid || (managedChannel?.isDead() ?? false),
     close() {
       closing.abort();
       client?.close();

@@ -3,7 +3,7 @@ import { StackError } from '../../../base/errors.ts';
 import { timeoutMultiplier } from '../../../base/timeout-multiplier.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { failure } from '../../kit/failures.ts';
+import { failure, noEndpointError } from '../../kit/failures.ts';
 import { type Fields, fieldsOf, textOf } from '../../kit/fields.ts';
 import { type HttpJsonResponse, openJsonClient } from '../../kit/http.ts';
 import { gatewayErrorText, toGatewayError } from './responses.ts';
@@ -34,7 +34,7 @@ export type EtcdWatch = EtcdRange & { readonly start_revision?: string; readonly
 export function openEtcdGateway(access: Access): EtcdGateway {
   const { credentials, endpoint, tls } = access;
   const subject = subjectOf(access.member.name, endpoint);
-  if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+  if (endpoint === null) throw noEndpointError(subject);
   let token: Promise<string | null> | null = null;
   let currentToken: string | null = null;
   const closing = new AbortController();
@@ -64,19 +64,13 @@ export function openEtcdGateway(access: Access): EtcdGateway {
     throw failure('unauthorized', subject);
   }
 
-  async function ensureToken(deadlineMs: number): Promise<void> {
-    token ??= authenticate(deadlineMs);
-    try {
-      currentToken = await token;
-    } catch (error) {
-      token = null;
-      throw error;
-    }
-  }
-
   /** Runs a request after authenticating. A rejected token is discarded, so that the next request fetches a new one. */
   async function withToken<T>(deadlineMs: number, send: () => Promise<T>): Promise<T> {
-    await ensureToken(deadlineMs);
+    token ??= authenticate(deadlineMs);
+    currentToken = await token.catch((error: unknown) => {
+      token = null;
+      throw error;
+    });
     try {
       return await send();
     } catch (error) {
@@ -90,7 +84,7 @@ export function openEtcdGateway(access: Access): EtcdGateway {
     call: (path, body, deadlineMs) =>
       withToken(deadlineMs, async () => {
         const answer = await post(path, body, deadlineMs);
-        if (answer.status === 404) throw new StackError('rejected', `${subject} has no JSON gateway`);
+        if (answer.status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
         if (answer.status === 200) return fieldsOf(answer.body);
         throw toGatewayError(answer.body, subject);
       }),

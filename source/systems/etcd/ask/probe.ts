@@ -8,10 +8,9 @@ import type { Probe } from '../../kit/probe.ts';
 import { memberListIntervalMs, parseEtcdMemberList, parseStatus, toGatewayError } from './responses.ts';
 
 /**
- * Opens a probe that fetches one etcd member's status on every poll and its member list every 5 s. Both are local
- * reads, so they work without a quorum. Alarms come from the status, because the alarm API goes through Raft. The probe
- * prefers the JSON gateway (on by default), which needs half the CPU time of gRPC and 18 MB less memory. It uses etcd3
- * if the gateway is disabled or if credentials or TLS are required.
+ * Polls a member's status, and its member list every 5 s. Both are local reads that work without a quorum, unlike the
+ * alarm API, so alarms come from the status. The JSON gateway (on by default) needs half the CPU time of gRPC and 18 MB
+ * less memory; gRPC is used if the gateway is disabled or if credentials or TLS are required.
  */
 export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdProbeResult> {
   const plain = !access.tls && access.credentials.password === null;
@@ -32,7 +31,8 @@ export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdPro
         return await probe.ask();
       } catch (error) {
         // With a separate HTTP port (`--listen-client-http-urls`), etcd serves only gRPC on this port.
-        const needsGrpc = error instanceof StackError && (error.cause === noGateway || error.kind === 'garbage');
+        const needsGrpc =
+          error instanceof StackError && (error.code === 'rejected.no-gateway' || error.kind === 'garbage');
         if (!needsGrpc || !usesGateway) throw error;
         usesGateway = false;
         probe.close();
@@ -47,9 +47,6 @@ export function openEtcdProbe(access: Access, deadlineMs: number): Probe<EtcdPro
   };
 }
 
-/** Marks the "no JSON gateway" error, which does not indicate that the member is unhealthy. */
-const noGateway = new Error('etcd runs without its JSON gateway');
-
 function openGatewayProbe(access: Access, deadlineMs: number): Probe<EtcdProbeResult> {
   const subject = subjectOf(access.member.name, access.endpoint);
   let roster: readonly EtcdPeer[] | null = null;
@@ -63,7 +60,7 @@ function openGatewayProbe(access: Access, deadlineMs: number): Probe<EtcdProbeRe
     async ask(client) {
       const startedAt = performance.now();
       const { status, body } = await client.post('/v3/maintenance/status', {});
-      if (status === 404) throw new StackError('rejected', `${subject} has no JSON gateway`, { cause: noGateway });
+      if (status === 404) throw new StackError('rejected.no-gateway', `${subject} has no JSON gateway`);
       if (status !== 200) throw toGatewayError(body, subject);
       if (performance.now() - memberListFetchedAt > memberListIntervalMs) {
         const timeoutMs = Math.max(10, Math.floor(0.8 * deadlineMs - (performance.now() - startedAt)));

@@ -10,7 +10,7 @@ export const memberListIntervalMs = 5000;
 export function parseStatus(body: unknown, subject = 'etcd'): EtcdProbeResult {
   const status = fieldsOf(body);
   const memberId = textOf(fieldsOf(status.header).member_id);
-  if (!/^\d+$/.test(memberId)) throw failure('garbage', subject, undefined, 'a status without a member id');
+  if (!/^\d+$/.test(memberId)) throw failure('garbage', subject, undefined, 'the status has no member ID');
   const leader = textOf(status.leader);
   return {
     memberId: hexId(memberId),

@@ -60,7 +60,8 @@ export async function watchRangeWithRetry(options: StreamOptions): Promise<void>
         onCompacted(from, BigInt(compacted));
       }
       // Throw, because otherwise the connection would stay open without a watch.
-      if (result.canceled === true) throw new StackError('closed', `${gateway.subject} has ended the watch`);
+      if (result.canceled === true)
+        throw new StackError('closed.watch-cancelled', `${gateway.subject} cancelled the watch`);
       const floor = range.through;
       const events = listOf(result.events).map(fieldsOf);
       for (const event of events) {

@@ -6,9 +6,11 @@ import { type EtcdGateway, openEtcdGateway } from './gateway.ts';
 import { parseStatus } from './responses.ts';
 
 const pollIntervalMs = 100;
-const deadlineMs = 300;
-type Event = NonNullable<PushNotification['event']>;
+const pollTimeoutMs = 300;
 const firstTimeoutMs = 1_500;
+
+type Event = NonNullable<PushNotification['event']>;
+type EventParts = Partial<Event> & Required<Pick<Event, 'code'>>;
 
 /** One member's status response; ids are hex. */
 export type EtcdLeaderResponse = { readonly memberId: string; readonly leaderId: string | null; readonly term: number };
@@ -77,7 +79,7 @@ export function watchEtcdOnDemand(emit: (push: PushNotification) => void) {
 
 type StatusReader = ReturnType<typeof createStatusReader>;
 
-function poll(gateway: EtcdGateway, name: string, read: ReturnType<typeof createStatusReader>) {
+function poll(gateway: EtcdGateway, name: string, read: StatusReader) {
   let busy = false;
   let timeoutMs = firstTimeoutMs;
   const pollOnce = async (): Promise<void> => {
@@ -90,7 +92,7 @@ function poll(gateway: EtcdGateway, name: string, read: ReturnType<typeof create
       read(name, null, performance.now()); // no response is not a vote: the other members decide
     } finally {
       busy = false;
-      timeoutMs = deadlineMs;
+      timeoutMs = pollTimeoutMs;
     }
   };
   const timer = setInterval(() => void pollOnce(), pollIntervalMs);
@@ -119,7 +121,7 @@ export function createStatusReader(names: readonly string[], emit: (push: PushNo
     const before = latest.get(name) ?? null;
     latest.set(name, answer);
     if (answer !== null) nameById.set(answer.memberId, name);
-    const signal = (kind: PushNotification['kind'], text: string, source: string, event: Partial<Event> | null) =>
+    const signal = (kind: PushNotification['kind'], text: string, source: string, event: EventParts | null) =>
       emit({
         kind,
         system: 'etcd',
@@ -131,22 +133,20 @@ export function createStatusReader(names: readonly string[], emit: (push: PushNo
       });
 
     if (answer !== null && agreed !== null && answer.term >= agreed.term && answer.leaderId !== agreed.leaderId) {
-      const text = answer.leaderId === null ? 'knows no leader' : `follows ${nameOf(answer.leaderId)}`;
-      const level = answer.leaderId === null ? 'warning' : 'info';
-      const description = answer.leaderId === answer.memberId ? 'says that it leads' : text;
-      const noticed = { text: `${name} ${description}`, level, mark: 'detected' } as const;
-      if (!detected) signal('detected', `${text}; before: ${nameOf(agreed.leaderId)}`, name, noticed);
+      const isLost = answer.leaderId === null;
+      const leader = answer.leaderId === answer.memberId ? 'itself' : nameOf(answer.leaderId ?? '');
+      const text = isLost ? 'has no leader' : `reports ${leader} as leader`;
+      const [code, level] = isLost
+        ? (['etcd.member-no-leader', 'warning'] as const)
+        : (['etcd.member-new-leader', 'info'] as const);
+      const noticed = { code, text: `${name} ${text}`, level, mark: 'detected' } as const;
+      if (!detected) signal('detected', `${text} (was ${nameOf(agreed.leaderId)})`, name, noticed);
       else if (before?.leaderId !== answer.leaderId) signal('note', text, name, null);
       detected = true;
-    } else if (
-      detected &&
-      agreed !== null &&
-      answer?.leaderId === agreed.leaderId &&
-      before?.leaderId !== answer.leaderId
-    ) {
+    } else if (detected && agreed && answer?.leaderId === agreed.leaderId && before?.leaderId !== answer.leaderId) {
       detected = false;
-      const text = `follows ${nameOf(agreed.leaderId)} again`;
-      signal('note', text, name, { text: `${name} ${text}` });
+      const text = `reports ${nameOf(agreed.leaderId)} as leader again`;
+      signal('note', text, name, { code: 'etcd.member-leader-restored', text: `${name} ${text}` });
     }
     const answers = [...latest.values()].filter((value) => value !== null);
     const top = mostFrequent(answers.map(({ leaderId, term }) => (leaderId === null ? null : `${term} ${leaderId}`)));
@@ -159,10 +159,11 @@ export function createStatusReader(names: readonly string[], emit: (push: PushNo
     detected = false;
     if (was === null) return;
     const leader = nameOf(leaderId);
-    signal('elected', `${leader} leads in term ${term}`, 'etcd', {
+    signal('elected', `${leader} is the leader in term ${term}`, 'etcd', {
+      code: 'etcd.leader-changed',
       by: name,
       subject: leader,
-      text: `${leader} leads · term ${was.term}→${term}`,
+      text: `${leader} is now leader · term ${was.term}→${term}`,
       fact: { topic: 'etcd.leader', value: `${leader} term ${term}` },
       mark: 'elected',
     });

@@ -19,14 +19,13 @@ const nearlyFullRatio = 0.8;
 const manyChangesPerHour = 10;
 const hourMs = 3_600_000;
 
-/** Doctor checks for etcd's disks, space and voting members. */
 export const etcdChecks: readonly Check[] = [
   {
     id: 'etcd.slow-disk',
     area: 'etcd',
-    what: 'what is written reaches the disk in time',
-    why: 'Every write waits for the disk of a majority; when that is slower than the heartbeat, leaders are doubted and leases run out.',
-    mend: 'Put the data on a faster disk, or one disk each, and keep image builds and copies off it.',
+    what: 'disk writes are fast enough',
+    why: 'Every write waits for the disks of a majority; if they are slower than the heartbeat, members start elections and leases expire.',
+    mend: 'Move the data to a faster disk or give each member its own disk, and keep image builds and large copies off that disk.',
     source: `${docs}/faq/ (wal_fsync_duration_seconds, p99 below 10 ms); ${docs}/tuning/#disk`,
     find: ({ etcd }) => slowDisks(etcd),
   },
@@ -34,8 +33,8 @@ export const etcdChecks: readonly Check[] = [
     id: 'etcd.space',
     area: 'etcd',
     what: 'the database has room to grow',
-    why: 'At its quota etcd raises NOSPACE and takes no writes: Patroni keeps its leader, and nobody can take over.',
-    mend: 'On the screen, `x` on etcd: Free space. By hand: compact, defragment one member at a time (the leader last), and disarm the alarm. For longer: raise --quota-backend-bytes.',
+    why: 'At its quota, etcd raises the NOSPACE alarm and rejects writes: Patroni keeps its leader but cannot fail over.',
+    mend: 'In the UI, press `x` on etcd and choose "Free space". Or compact, defragment one member at a time (the leader last) and disarm the alarm. As a long-term fix, raise --quota-backend-bytes.',
     source: `${docs}/op-guide/maintenance/#space-quota`,
     find: (facts) => [...alarms(facts), ...facts.etcd.flatMap(nearQuota)],
   },
@@ -43,7 +42,7 @@ export const etcdChecks: readonly Check[] = [
     id: 'etcd.clusters',
     area: 'etcd',
     what: 'all members belong to one cluster',
-    why: 'Members of different clusters never agree: each part elects by itself, or none can.',
+    why: 'Members of different clusters never agree: each group elects its own leader, or no group has a quorum.',
     mend: etcdRejoinRemedy,
     source: `${docs}/op-guide/clustering/ (initial-cluster-token)`,
     find: ({ etcd }) => clusters(etcd),
@@ -51,9 +50,9 @@ export const etcdChecks: readonly Check[] = [
   {
     id: 'etcd.term-churn',
     area: 'etcd',
-    what: 'the leader stays',
-    why: 'At each change of leader writes stop for a second or more, and every lease begins anew: failovers come later.',
-    mend: 'Look for what is slow: the disk (fsync), the processor, the network between the members.',
+    what: 'the leader is stable',
+    why: 'Each leader change stops writes for a second or more and restarts every lease, which delays failovers.',
+    mend: 'Check for a slow disk (fsync), an overloaded CPU or a slow network between the members.',
     source: `${docs}/metrics/ (leader_changes_seen_total); ${docs}/tuning/`,
     find: ({ etcd }) => churn(etcd),
   },
@@ -61,7 +60,7 @@ export const etcdChecks: readonly Check[] = [
     id: 'etcd.even-voters',
     area: 'etcd',
     what: 'the number of voters is odd',
-    why: 'One voter more than an odd number survives no more losses, but needs one more to agree.',
+    why: 'An even number of voters tolerates no more failures than one voter fewer, but requires a larger majority.',
     mend: 'Add a member or remove one: etcdctl member add NAME --peer-urls=URL, or etcdctl member remove ID.',
     source: `${docs}/faq/ (why an odd number of cluster members)`,
     find: ({ etcd }) => evenVoters(etcd),
@@ -70,8 +69,8 @@ export const etcdChecks: readonly Check[] = [
     id: 'etcd.learner',
     area: 'etcd',
     what: 'every member votes',
-    why: 'A learner copies everything and counts for nothing: it was added and never promoted.',
-    mend: 'etcdctl member promote ID, once it has caught up.',
+    why: 'A learner replicates all data but does not count toward the quorum until it is promoted.',
+    mend: 'Run etcdctl member promote ID when the learner has caught up.',
     source: `${docs}/learning/design-learner/`,
     find: ({ etcd }) => learners(etcd),
   },
@@ -84,7 +83,7 @@ function slowDisks(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const sharing = device === null ? [] : etcd.filter((member) => member.device === device);
   const each = slow.map(({ member, fsyncP99Ms }) => `${member} (${formatFsyncTime(fsyncP99Ms ?? 0)})`);
   const shared = sharing.length < 2 ? '' : `; ${list(sharing.map(({ member }) => member))} share one disk`;
-  const text = `one fsync in a hundred is slow on ${list(each)}${shared}`;
+  const text = `fsync is slow (99th percentile) on ${list(each)}${shared}`;
   const how = 'GET /metrics: etcd_disk_wal_fsync_duration_seconds, since each member started';
   return [{ level: 'warning', subject: null, text, how }];
 }
@@ -93,29 +92,25 @@ const formatFsyncTime = (ms: number): string => (ms > 10 * hourMs ? 'over 8 s' :
 
 function alarms(facts: DoctorFacts): readonly CheckProblem[] {
   const statuses = probeResultsOf(facts, 'etcd');
-  const raised = new Set(statuses.flatMap(({ claim }) => claim.alarms.map(({ alarm }) => alarm)));
+  const raised = new Set(statuses.flatMap(({ claim: status }) => status.alarms.map(({ alarm }) => alarm)));
   return [...raised].map((alarm) => {
     const ids = new Set(
-      statuses.flatMap(({ claim }) => claim.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId)),
+      statuses.flatMap(({ claim: status }) =>
+        status.alarms.filter((one) => one.alarm === alarm).map((one) => one.memberId),
+      ),
     );
-    const names = statuses.filter(({ claim }) => ids.has(claim.memberId)).map(({ member }) => member);
+    const names = statuses.filter(({ claim: status }) => ids.has(status.memberId)).map(({ member }) => member);
     const by = names.length === 0 ? '' : `, raised by ${list(names)}`;
-    const text = alarm === 'NOSPACE' ? `etcd takes no writes: NOSPACE${by}` : `alarm ${alarm}${by}`;
+    const text = alarm === 'NOSPACE' ? `etcd rejects writes: NOSPACE alarm${by}` : `${alarm} alarm${by}`;
     const how = 'POST /v3/maintenance/status: errors';
-    return {
-      level: 'bad' as const,
-      subject: null,
-      text,
-      how,
-      ...(alarm === 'CORRUPT' ? { mend: etcdRejoinRemedy } : {}),
-    };
+    return { level: 'bad', subject: null, text, how, ...(alarm === 'CORRUPT' ? { mend: etcdRejoinRemedy } : {}) };
   });
 }
 
 function nearQuota({ member, dbBytes, quotaBytes }: EtcdFacts): readonly CheckProblem[] {
   if (dbBytes === null || quotaBytes === null || dbBytes < nearlyFullRatio * quotaBytes) return [];
   const part = Math.floor((100 * dbBytes) / quotaBytes);
-  const text = `its database has ${bytes(dbBytes)}, ${part} % of its quota of ${bytes(quotaBytes)}`;
+  const text = `the database uses ${bytes(dbBytes)}, ${part} % of its ${bytes(quotaBytes)} quota`;
   return [{ level: 'warning', subject: member, text, how: 'GET /metrics: etcd_server_quota_backend_bytes' }];
 }
 
@@ -125,7 +120,7 @@ function clusters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
     if (clusterId !== null) ids.set(clusterId, [...(ids.get(clusterId) ?? []), member]);
   }
   if (ids.size < 2) return [];
-  const text = `the members are of ${ids.size} clusters: ${[...ids].map(([id, names]) => `${list(names)} of ${id}`).join(', ')}`;
+  const text = `the members belong to ${ids.size} clusters: ${[...ids].map(([id, names]) => `${list(names)} in ${id}`).join(', ')}`;
   return [{ level: 'bad', subject: null, text, how: 'POST /v3/maintenance/status: header.cluster_id' }];
 }
 
@@ -133,13 +128,12 @@ function churn(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   const counted = etcd.flatMap(({ member, leaderChanges, uptimeMs }) => {
     if (leaderChanges === null || uptimeMs === null) return [];
     // An uptime of less than an hour counts as one hour. The first change is the initial election.
-    return [
-      { member, changes: leaderChanges, uptimeMs, perHour: (leaderChanges - 1) / Math.max(1, uptimeMs / hourMs) },
-    ];
+    const perHour = (leaderChanges - 1) / Math.max(1, uptimeMs / hourMs);
+    return [{ member, changes: leaderChanges, uptimeMs, perHour }];
   });
   const [worstMember] = counted.toSorted((a, b) => b.perHour - a.perHour);
   if (worstMember === undefined || worstMember.perHour < manyChangesPerHour) return [];
-  const text = `${worstMember.member} has seen ${plural(worstMember.changes, 'change')} of leader in ${duration(worstMember.uptimeMs)}`;
+  const text = `${worstMember.member} has seen ${plural(worstMember.changes, 'leader change')} in ${duration(worstMember.uptimeMs)}`;
   return [{ level: 'warning', subject: null, text, how: 'GET /metrics: etcd_server_leader_changes_seen_total' }];
 }
 
@@ -151,8 +145,7 @@ function evenVoters(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   });
   return [...new Set(lists)].map((ids) => {
     const voters = ids.split(',').length;
-    const survives = voters / 2 - 1;
-    const text = `${voters} members vote: ${survives === 0 ? 'none' : survives} may be lost, as with ${voters - 1}`;
+    const text = `the cluster has ${voters} voters and can lose ${voters / 2 - 1}, the same as with ${voters - 1}`;
     return { level: 'warning', subject: null, text, how: 'POST /v3/cluster/member/list' };
   });
 }
@@ -162,7 +155,7 @@ function learners(etcd: readonly EtcdFacts[]): readonly CheckProblem[] {
   // A member that has never started has no name yet.
   const names = new Set(known.map(({ name, memberId }) => name || memberId));
   return [...names].map((member) => {
-    const text = 'it is a learner: it has no vote';
+    const text = 'this member is a learner and cannot vote';
     return { level: 'warning', subject: member, text, how: 'POST /v3/cluster/member/list: isLearner' };
   });
 }

@@ -2,7 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access, ContainerDetails, Engine } from '../../../engine/types.ts';
 import { commandsOf, optionValue } from '../../find/command.ts';
 import { subjectOf } from '../../kit/connection.ts';
-import { failure, socketFailure } from '../../kit/failures.ts';
+import { failure, noEndpointError, socketFailure } from '../../kit/failures.ts';
 import { fieldsOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { openJsonClient } from '../../kit/http.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
@@ -19,9 +19,9 @@ export async function readEtcd(examined: ExaminedMember, now: number, unread: Re
   const { access, details, engine } = examined;
   const { name } = access.member;
   const [status, metrics, device] = await Promise.all([
-    unread.attempt(`The status of ${name}`, () => readStatus(access)),
-    unread.attempt(`The metrics of ${name}`, () => readMetrics(access)),
-    details && unread.attempt(`Which disk the data of ${name} is on`, () => readDevice(engine, details)),
+    unread.attempt(`Status of ${name}`, () => readStatus(access)),
+    unread.attempt(`Metrics of ${name}`, () => readMetrics(access)),
+    details && unread.attempt(`Data disk of ${name}`, () => readDevice(engine, details)),
   ]);
   if (status === null && metrics === null) return null;
   return {
@@ -54,7 +54,7 @@ async function readStatus(access: Access): Promise<Pick<EtcdFacts, 'clusterId' |
 
 async function readMetrics({ endpoint, member, tls }: Access): Promise<string> {
   const subject = subjectOf(member.name, endpoint);
-  if (endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+  if (endpoint === null) throw noEndpointError(subject);
   const client = openJsonClient(endpoint, tls, subject);
   const signal = AbortSignal.timeout(doctorQueryTimeoutMs);
   try {
@@ -97,9 +97,11 @@ async function readDevice(engine: Engine, { argv, env, mounts, container }: Cont
   const args = commandsOf(argv, env).flatMap((command) => command.args);
   const only = mounts?.length === 1 ? mounts[0]?.destination : undefined;
   const folder = optionValue(args, 'data-dir') ?? env.ETCD_DATA_DIR ?? only;
-  if (folder === undefined) throw new StackError('rejected', 'where it keeps them is not configured from outside');
+  if (folder === undefined)
+    throw new StackError('rejected.setting-unknown', "--data-dir is not set in the container's command or environment");
   const { exitCode, output } = await engine.control.command(container.id, ['stat', '-c', '%d', folder]);
   const number = /^\d+$/.exec(output.trim())?.[0];
-  if (exitCode !== 0 || number === undefined) throw new StackError('rejected', '`stat` in its container does not tell');
+  if (exitCode !== 0 || number === undefined)
+    throw new StackError('rejected.stat-failed', '`stat` failed in the container');
   return number;
 }

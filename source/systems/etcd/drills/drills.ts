@@ -15,7 +15,7 @@ import { defaultElectionTimeoutMs, predictEtcd } from './predict.ts';
 
 /** Long enough for Patroni, with its default loop_wait and retry_timeout, to demote the primary, in ms. */
 const untilReadOnlyMs = 30_000;
-const noLeader = 'no etcd leader can be seen: wait until there is one';
+const noLeader = 'etcd has no leader: wait until one is elected';
 
 export const drills: DrillSupport = {
   roles: {
@@ -27,7 +27,7 @@ export const drills: DrillSupport = {
           .toSorted(byName)
           .slice(0, 1)
           .map(({ name }) => name),
-      missing: 'etcd has no follower that answers: start another member',
+      missing: 'no etcd follower is responding: start another member',
     },
     /** The leader comes first. */
     majority: {
@@ -53,7 +53,7 @@ export const drills: DrillSupport = {
     {
       id: 'etcd-follower-kill',
       label: 'kill follower',
-      does: 'Kills an etcd follower; the quorum stands, and writes go on.',
+      does: 'Kills an etcd follower; etcd keeps its quorum and writes continue.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.follower' }],
       expects: { etcd: noDowntime, patroni: noDowntime },
       ...holdFor(observationMs),
@@ -61,7 +61,7 @@ export const drills: DrillSupport = {
     {
       id: 'etcd-move-leader',
       label: 'move leader',
-      does: 'Asks the etcd leader to hand over to a follower.',
+      does: 'Asks the etcd leader to transfer leadership to a follower.',
       breaks: [{ fault: { kind: 'etcd-move-leader' }, target: 'etcd.leader' }],
       expects: { etcd: { ...newLeader, outage: 'none' }, patroni: noDowntime },
       ...nothingToUndo,
@@ -69,7 +69,7 @@ export const drills: DrillSupport = {
     {
       id: 'etcd-quorum-loss',
       label: 'lose quorum',
-      does: 'Kills a majority of etcd, so that nobody writes until it is mended: Patroni goes read-only without its etcd.',
+      does: 'Kills enough etcd members to lose the quorum: writes stop and Patroni becomes read-only until the fault is healed.',
       breaks: [{ fault: { kind: 'kill' }, target: 'etcd.majority' }],
       expects: {
         etcd: { change: 'either', outage: 'until-healed' },

@@ -20,15 +20,10 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
   const prefix = `paws-top/ledger/${run}/`;
   const range = etcdPrefixRange(prefix);
 
-  const send = async (
-    connection: Access,
-    path: string,
-    body: Fields,
-    deadlineMs = ledgerRequestTimeoutMs,
-  ): Promise<Fields> => {
+  const send = async (connection: Access, path: string, body: Fields, timeoutMs = ledgerRequestTimeoutMs) => {
     const gateway = openEtcdGateway(connection);
     try {
-      return await gateway.call(path, body, deadlineMs);
+      return await gateway.call(path, body, timeoutMs);
     } catch (error) {
       throw socketFailure(gateway.subject, error);
     } finally {
@@ -44,7 +39,7 @@ export function openEtcdStore(access: readonly Access[], run: string): LedgerSto
         last = error;
       }
     }
-    throw last ?? new StackError('rejected', 'No etcd member to write to');
+    throw last ?? new StackError('rejected.no-member', 'there is no etcd member to write to');
   };
 
   return {
@@ -101,7 +96,7 @@ function openLedgerConnection(connection: Access, prefix: string): LedgerConnect
         return { outcome: 'acked' };
       } catch (error) {
         dead = true;
-        return classify(error, gateway.subject);
+        return classifyWriteError(error, gateway.subject);
       }
     },
     isDead: () => dead,
@@ -110,12 +105,11 @@ function openLedgerConnection(connection: Access, prefix: string): LedgerConnect
 }
 
 /**
- * Classifies a write error. Connection refused, unauthorized and `too many requests` occur before anything is proposed,
- * so the write failed. Any other write may still be applied: no leader, leader change, timeout, and even `database
- * space exceeded`, which a member also returns when it applies the write (etcd: server/etcdserver/apply.go,
- * quotaApplierV3).
+ * Connection refused, unauthorized and `too many requests` occur before a write is proposed, so it failed. After any
+ * other error it may still be applied: no leader, leader change, timeout, and even `database space exceeded`, which a
+ * member also returns when it applies the write (etcd server/etcdserver/apply.go, quotaApplierV3).
  */
-function classify(error: unknown, subject: string): WriteOutcome {
+function classifyWriteError(error: unknown, subject: string): WriteOutcome {
   const { kind, message } = socketFailure(subject, error);
   const why = kind === 'internal' ? messageOf(error) : message;
   const isDefiniteFailure =

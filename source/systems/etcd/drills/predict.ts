@@ -14,13 +14,16 @@ import type { Fault, Prediction } from '../../kit/drills/types.ts';
 /** etcd's default election timeout (etcd server/embed/config.go), in ms. */
 export const defaultElectionTimeoutMs = 1_000;
 
-/** Describes how the faults affect etcd. `leader` is the fault on the leader; `stands` is true if a quorum remains. */
-export function etcdLoss({ broken, seen }: PredictionInput): {
+/** `leader` is the fault on the leader; `stands` is true if a quorum remains. */
+type Impact = {
   readonly leader: Fault | null;
   readonly stands: boolean;
   readonly left: number;
   readonly needed: number;
-} {
+};
+
+/** Describes how a drill's faults affect etcd's leader and quorum. */
+export function etcdLoss({ broken, seen }: PredictionInput): Impact {
   const etcd = seen.report.etcd;
   const lost = broken.filter(({ fault, system }) => system === 'etcd' && makesUnavailable(fault));
   const leader = lost.find(({ name }) => name === etcd?.leader)?.fault ?? null;
@@ -38,7 +41,11 @@ export function etcdElectionStep(electionMs: number): PredictionStep {
 
 /** The step in which restarted members elect a leader after a quorum loss. */
 export const etcdReelectionStep = (electionMs: number): PredictionStep =>
-  predictionStep(0, 3 * electionMs + 500, `then etcd elects within ${formatSecondsRange(3 * electionMs + 500)}`);
+  predictionStep(
+    0,
+    3 * electionMs + 500,
+    `then etcd elects a leader within ${formatSecondsRange(3 * electionMs + 500)}`,
+  );
 
 /** Predicts the downtime of writes to etcd. */
 export function predictEtcd(scenario: PredictionInput): Prediction {
@@ -46,25 +53,22 @@ export function predictEtcd(scenario: PredictionInput): Prediction {
   const { etcdElectionMs = defaultElectionTimeoutMs } = facts;
   const { leader, stands, left, needed } = etcdLoss(scenario);
   if (!stands) {
-    const short = `${left} of ${needed} needed members are left, so that nobody can write`;
+    const short = `etcd loses its quorum (${left} left, ${needed} required) and rejects writes`;
     return predictionOf([predictionStep(0, 0, short), healingStep(scenario), etcdReelectionStep(etcdElectionMs)]);
   }
   if (leader?.kind === 'stop' || leader?.kind === 'restart') {
-    return predictionOf([
-      predictionStep(0, etcdElectionMs, 'an etcd leader that is stopped hands over before it goes'),
-    ]);
+    return predictionOf([predictionStep(0, etcdElectionMs, 'the etcd leader transfers leadership before it stops')]);
   }
   if (leader !== null) {
-    const late = isSilentFault(leader) ? [predictionStep(0, 500, 'clients of the silent member try another')] : [];
+    const late = isSilentFault(leader) ? [predictionStep(0, 500, 'clients time out and try another member')] : [];
     return predictionOf([etcdElectionStep(etcdElectionMs), ...late]);
   }
   if (broken.some(({ fault }) => fault.kind === 'etcd-move-leader')) {
-    return predictNoDowntime('the leader hands over within a heartbeat or two, without an election timeout');
+    return predictNoDowntime('leadership is transferred within one or two heartbeats, without an election timeout');
   }
   const own = broken.filter(({ system }) => system === 'etcd');
   const network = predictNetworkFaults(own, 'answers');
   if (network !== null) return network;
-  return predictNoDowntime(
-    own.length > 0 ? 'the leader and its quorum stay, so writes go on' : 'nothing of etcd is broken',
-  );
+  if (own.length === 0) return predictNoDowntime('the drill does not affect etcd');
+  return predictNoDowntime('etcd keeps its leader and its quorum, so writes continue');
 }

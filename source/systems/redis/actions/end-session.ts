@@ -2,62 +2,54 @@ import { StackError } from '../../../base/errors.ts';
 import { sanitizeLine } from '../../../base/format.ts';
 import { cancelChoice, previewOf, refusedPreview } from '../../kit/preview.ts';
 import type { Action, ActionDependencies, Target } from '../../kit/types.ts';
+import type { RedisCommand } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
 import { parseClients } from '../clients/sessions.ts';
 
 const timeoutMs = 3_000;
 
-async function sendCommand(
-  means: ActionDependencies,
-  target: Target,
-  command: readonly [string, ...string[]],
-): Promise<unknown> {
-  const connection = (await means.access()).find(
-    ({ member }) => member.system === 'redis' && member.name === (target.member ?? target.name),
-  );
-  if (connection === undefined) throw new StackError('precondition', `${target.name} is not here any more`);
-  const session = openRedisSession(connection, timeoutMs);
-  try {
-    const [reply] = await session.ask([...command]);
-    return reply;
-  } finally {
-    session.close();
-  }
+async function sendCommand(means: ActionDependencies, target: Target, command: RedisCommand): Promise<unknown> {
+  const name = target.member ?? target.name;
+  const access = (await means.access()).find(({ member }) => member.system === 'redis' && member.name === name);
+  if (access === undefined) throw new StackError('precondition.member-gone', `${target.name} no longer exists`);
+  const session = openRedisSession(access, timeoutMs);
+  return (await session.ask(command).finally(session.close))[0];
 }
 
 export const endSession: Action = {
   id: 'redis.end-session',
   label: 'End a session',
-  does: 'Ends the connection of one client of this Redis.',
+  does: 'Closes one client connection to this Redis server.',
   scope: 'member',
   system: 'redis',
   danger: 'disrupts',
   many: false,
-  ask: { what: 'Client', hint: 'its id, as the sessions (Q) and CLIENT LIST show it', initial: '' },
+  ask: { what: 'Client', hint: 'client ID from Sessions (Q) or CLIENT LIST', initial: '' },
   unavailable: ({ member, name }, { report }) =>
-    report.redis?.members.find((row) => row.name === (member ?? name))?.reading === 'ok' ? null : 'it does not answer',
+    report.redis?.members.find((row) => row.name === (member ?? name))?.reading === 'ok'
+      ? null
+      : 'this member is not responding',
   async preview({ targets: [target], input, means }) {
-    if (target === undefined || !/^\d{1,15}$/.test(input)) return refusedPreview('a client is a number: its id');
+    if (target === undefined || !/^\d{1,15}$/.test(input)) return refusedPreview('the client ID must be a number');
     const clients = parseClients(String(await sendCommand(means, target, ['client', 'list'])));
     const client = clients.find(({ id }) => id === input);
     if (client === undefined) {
-      return refusedPreview(
-        `${target.name} has no client ${input}: it has left, or is a replica, a Sentinel or paws-top itself`,
-      );
+      const why = 'it has disconnected, or it is a replica, a Sentinel or paws-top itself';
+      return refusedPreview(`client ${input} not found on ${target.name}: ${why}`);
     }
     const nameSuffix = client.application === '' ? '' : `, as "${sanitizeLine(client.application)}"`;
     return previewOf({
       effects: [
-        `${sanitizeLine(client.user) || 'Somebody'} is connected from ${client.address ?? 'its container'}${nameSuffix}.`,
-        'What it has begun is undone, and it has to connect anew.',
+        `${sanitizeLine(client.user) || 'A client'} is connected from ${client.address ?? 'its container'}${nameSuffix}.`,
+        'Any open transaction is discarded, and the client must reconnect.',
       ],
       literal: [`CLIENT KILL ID ${input}`],
       choices: [{ id: 'end', label: 'end the session' }, cancelChoice],
     });
   },
   async run({ targets: [target], input, means }) {
-    if (target === undefined) throw new StackError('internal', 'nobody is meant');
+    if (target === undefined) throw new StackError('internal', 'the action has no target');
     const ended = Number(await sendCommand(means, target, ['client', 'kill', 'id', input]));
-    return ended === 1 ? `the session ${input} has ended` : `the session ${input} had ended before`;
+    return ended === 1 ? `session ${input} ended` : `session ${input} had already ended`;
   },
 };

@@ -3,7 +3,7 @@ import { memberAt, mostFrequent } from '../../../base/members.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { RedisProbeResult } from '../../../base/usage.ts';
 import type { Access } from '../../../engine/types.ts';
-import { fieldsOf, numberOrNull, textOf } from '../../kit/fields.ts';
+import { listOf, numberOrNull, textOf } from '../../kit/fields.ts';
 import { retryOnce } from '../../kit/until.ts';
 import { parseRedisInfo } from '../ask/probe.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
@@ -26,11 +26,7 @@ export function openRedisNodes(access: readonly Access[]): RedisNodeHandles {
   const of = (system: 'redis' | 'sentinel'): readonly RedisNodeHandle[] =>
     access
       .filter(({ member }) => member.system === system)
-      .map((memberAccess) => ({
-        member: memberAccess.member,
-        access: memberAccess,
-        session: openRedisSession(memberAccess, timeoutMs),
-      }));
+      .map((one) => ({ member: one.member, access: one, session: openRedisSession(one, timeoutMs) }));
   const redis = of('redis');
   const sentinels = of('sentinel');
   return {
@@ -46,16 +42,9 @@ export function openRedisNodes(access: readonly Access[]): RedisNodeHandles {
 export async function excludeUnresponsiveRedis(access: readonly Access[]): Promise<readonly Access[]> {
   const nodes = openRedisNodes(access);
   try {
-    const answers = await Promise.all(
-      nodes.redis.map((node) =>
-        retryOnce(() => replicationOf(node)).then(
-          () => [],
-          () => [node.access],
-        ),
-      ),
-    );
-    const unresponsive = answers.flat();
-    return access.filter((memberAccess) => !unresponsive.includes(memberAccess));
+    const answers = await Promise.allSettled(nodes.redis.map((node) => retryOnce(() => replicationOf(node))));
+    const unresponsive = nodes.redis.filter((_, index) => answers[index]?.status === 'rejected');
+    return access.filter((one) => !unresponsive.some((node) => node.access === one));
   } finally {
     nodes.close();
   }
@@ -70,8 +59,9 @@ export async function replicationOf({ member, session }: RedisNodeHandle): Promi
 /** @throws StackError */
 export async function priorityOf({ session }: RedisNodeHandle): Promise<number> {
   const [reply] = await session.ask(['config', 'get', 'replica-priority']);
-  const priority = numberOrNull(fieldsOf(fieldsOfReply(reply))['replica-priority']);
-  if (priority === null) throw new StackError('rejected', `${session.subject} does not tell its replica-priority`);
+  const priority = numberOrNull(fieldsOfReply(reply)['replica-priority']);
+  if (priority === null)
+    throw new StackError('rejected.setting-unknown', `cannot read replica-priority from ${session.subject}`);
   return priority;
 }
 
@@ -97,42 +87,31 @@ export async function makeReplicaOf({ session }: RedisNodeHandle, master: RedisA
   await rewriteConfig(session);
 }
 
-/** A replica as reported by a Sentinel. */
-type ReportedReplica = RedisAddress & { readonly priority: number };
-
-/** @throws StackError */
-export async function readSentinelReplicas(
-  { session }: RedisNodeHandle,
-  masterName: string,
-): Promise<readonly ReportedReplica[]> {
+/** Lists the replicas that this Sentinel knows. @throws StackError */
+export async function readSentinelReplicas({ session }: RedisNodeHandle, masterName: string) {
   const [replies] = await session.ask(['sentinel', 'replicas', masterName]);
-  return (Array.isArray(replies) ? replies : []).map((reply) => {
-    const fields = fieldsOfReply(reply);
-    return {
-      ip: textOf(fields.ip),
-      port: textOf(fields.port),
-      priority: numberOrNull(fields['slave-priority']) ?? 100,
-    };
+  return listOf(replies).map((reply) => {
+    const { ip, port, 'slave-priority': priority } = fieldsOfReply(reply);
+    return { ip: textOf(ip), port: textOf(port), priority: numberOrNull(priority) ?? 100 };
   });
 }
 
 /** The master's address according to this Sentinel. It changes as soon as a replica is promoted. @throws StackError */
-export async function readSentinelMasterAddress(
-  { session }: RedisNodeHandle,
-  masterName: string,
-): Promise<RedisAddress> {
+export async function readSentinelMasterAddress({ session }: RedisNodeHandle, masterName: string) {
   const [reply] = await session.ask(['sentinel', 'get-master-addr-by-name', masterName]);
   const [ip, port] = Array.isArray(reply) ? reply.map(String) : [];
   if (ip === undefined || port === undefined)
-    throw new StackError('rejected', `${session.subject} knows no ${masterName}`);
+    throw new StackError(
+      'rejected.unknown-master',
+      `${session.subject} does not monitor a master named "${masterName}"`,
+    );
   return { ip, port };
 }
 
 /** Whether this Sentinel is currently running a failover. @throws StackError */
 export async function isFailoverInProgress(node: RedisNodeHandle, masterName: string): Promise<boolean> {
-  return textOf((await masterFields(node, masterName)).flags)
-    .split(',')
-    .includes('failover_in_progress');
+  const { flags } = await masterFields(node, masterName);
+  return textOf(flags).split(',').includes('failover_in_progress');
 }
 
 async function masterFields({ session }: RedisNodeHandle, masterName: string): Promise<Record<string, unknown>> {
@@ -142,10 +121,8 @@ async function masterFields({ session }: RedisNodeHandle, masterName: string): P
 
 /** Finds the node for an address reported by a Sentinel. */
 export function nodeAt(nodes: readonly RedisNodeHandle[], { ip, port }: RedisAddress): RedisNodeHandle | null {
-  const member = memberAt(
-    nodes.map((node) => node.member),
-    `${ip.includes(':') ? `[${ip}]` : ip}:${port}`,
-  );
+  const members = nodes.map((node) => node.member);
+  const member = memberAt(members, `${ip.includes(':') ? `[${ip}]` : ip}:${port}`);
   return nodes.find((node) => node.member === member) ?? null;
 }
 
@@ -153,7 +130,7 @@ export function nodeAt(nodes: readonly RedisNodeHandle[], { ip, port }: RedisAdd
 export async function monitoredMasterName(sentinels: readonly RedisNodeHandle[]): Promise<string> {
   const names = await Promise.all(sentinels.map(({ session }) => readSoleMasterName(session).catch(() => null)));
   const name = mostFrequent(names)?.value;
-  if (name === undefined) throw new StackError('unreachable', 'no Sentinel answers');
+  if (name === undefined) throw new StackError('unreachable.no-sentinel', 'no Sentinel is responding');
   return name;
 }
 
@@ -161,13 +138,9 @@ export async function monitoredMasterName(sentinels: readonly RedisNodeHandle[])
  * Returns the Redis servers that a Sentinel lists under this master, whatever role they report, including a former
  * master that came back. Standalone servers are excluded: they would lose their data if they were made replicas.
  */
-export async function monitoredRedisNodes(
-  { redis, sentinels }: RedisNodeHandles,
-  masterName: string,
-): Promise<readonly RedisNodeHandle[]> {
+export async function monitoredRedisNodes({ redis, sentinels }: RedisNodeHandles, masterName: string) {
   const addresses = async (node: RedisNodeHandle): Promise<readonly RedisAddress[]> => {
-    // During a failover, the leading Sentinel reports the promoted replica as master and lists the old master only
-    // here.
+    // During a failover, the leading Sentinel reports the promoted replica as master; only this reply has the old one.
     const { ip, port } = await masterFields(node, masterName);
     return [{ ip: textOf(ip), port: textOf(port) }, ...(await readSentinelReplicas(node, masterName))];
   };

@@ -45,18 +45,15 @@ export async function readPriorities(redis: readonly RedisNodeHandle[]): Promise
  * Idempotent. Resolves with a summary of the changes, or null if there were none.
  * @throws StackError if a member could not be reached, after the other members have been repaired
  */
-export async function cleanUpRedisSwitchover(
-  settle: RedisSwitchoverUndo,
-  access: readonly Access[],
-): Promise<string | null> {
+export async function cleanUpRedisSwitchover(undo: RedisSwitchoverUndo, access: readonly Access[]) {
   const nodes = openRedisNodes(access);
   try {
-    const known = nodes.redis.filter(({ member }) => settle.priorities.some((entry) => entry.member === member.name));
+    const known = nodes.redis.filter(({ member }) => undo.priorities.some((entry) => entry.member === member.name));
     const masterName = await monitoredMasterName(nodes.sentinels).catch(ignoreStackError);
     const demoted = masterName === null ? [] : await demoteSecondMasters(nodes, masterName);
     // Unpause only after the demotion, so that a second master does not accept the paused writes.
     await Promise.all(known.map(({ session }) => session.ask(['client', 'unpause']).catch(() => undefined)));
-    const done = [...demoted, ...(await restoreReplicaPriorities(known, settle.priorities))];
+    const done = [...demoted, ...(await restoreReplicaPriorities(known, undo.priorities))];
     return done.length === 0 ? null : done.join(', ');
   } finally {
     nodes.close();
@@ -68,20 +65,23 @@ export async function restoreReplicaPriorities(
   redis: readonly RedisNodeHandle[],
   priorities: RedisSwitchoverUndo['priorities'],
 ): Promise<readonly string[]> {
-  const put = await Promise.allSettled(
+  const results = await Promise.allSettled(
     priorities.map(async ({ member, priority }) => {
       const node = redis.find((other) => other.member.name === member);
       if (node === undefined || (await priorityOf(node)) === priority) return null; // removed or unchanged
       await setPriority(node, priority);
       const now = await priorityOf(node);
       if (now !== priority)
-        throw new StackError('rejected', `replica-priority of ${member} is still ${now}, not ${priority}`);
-      return `replica-priority of ${member} is ${priority} again`;
+        throw new StackError(
+          'rejected.not-restored',
+          `cannot restore replica-priority ${priority} on ${member}: it is ${now}`,
+        );
+      return `replica-priority of ${member} restored to ${priority}`;
     }),
   );
-  const failed = put.find((result) => result.status === 'rejected');
+  const failed = results.find((result) => result.status === 'rejected');
   if (failed !== undefined) throw failed.reason;
-  return put.flatMap((result) => (result.status === 'fulfilled' && result.value !== null ? [result.value] : []));
+  return results.flatMap((result) => (result.status === 'fulfilled' && result.value !== null ? [result.value] : []));
 }
 
 /** Waits for a running failover to end: it cannot be aborted, and the resulting roles are known only afterwards. */
@@ -91,11 +91,8 @@ async function waitForFailoverEnd({ sentinels }: RedisNodeHandles, masterName: s
     return busy.includes(true) ? null : true;
   };
   // Give up on a stuck failover: the Sentinels' own failover timeout is much longer than callers can wait.
-  await pollUntil(over, { everyMs: 100, deadlineMs: failoverTimeoutMs, what: 'the failover is over' }).catch(
-    () => undefined,
-  );
+  await pollUntil(over, { everyMs: 100, deadlineMs: 5_000, what: 'the failover has finished' }).catch(() => {});
 }
-const failoverTimeoutMs = 5_000;
 
 /** Resolves a split brain early, but only if a majority of Sentinels agrees on a node that itself reports being master. */
 async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string): Promise<string[]> {
@@ -103,12 +100,8 @@ async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string):
   await waitForFailoverEnd(nodes, masterName);
   const masters = await mastersAmong(await monitoredRedisNodes(nodes, masterName));
   if (masters.length < 2) return [];
-  const reportedMasters = await Promise.all(
-    sentinels.map((node) => readSentinelMasterAddress(node, masterName).catch(() => null)),
-  );
-  const top = mostFrequent(
-    reportedMasters.map((address) => (address === null ? null : `${address.ip} ${address.port}`)),
-  );
+  const named = await Promise.all(sentinels.map((one) => readSentinelMasterAddress(one, masterName).catch(() => null)));
+  const top = mostFrequent(named.map((address) => (address === null ? null : `${address.ip} ${address.port}`)));
   if (top === null || top.votes <= sentinels.length / 2) return [];
   const [ip = '', port = ''] = top.value.split(' ');
   const electedMaster = nodeAt(masters, { ip, port });
@@ -116,16 +109,15 @@ async function demoteSecondMasters(nodes: RedisNodeHandles, masterName: string):
   const staleMasters = masters.filter((node) => node !== electedMaster);
   for (const node of staleMasters) await makeReplicaOf(node, { ip, port });
   const [still] = await mastersAmong(staleMasters);
-  if (still !== undefined) throw new StackError('rejected', `${still.member.name} is still a second master`);
-  return staleMasters.map((node) => `${node.member.name} follows ${electedMaster.member.name}`);
+  if (still !== undefined)
+    throw new StackError('rejected.split-brain', `split brain: cannot demote ${still.member.name}`);
+  return staleMasters.map((node) => `${node.member.name} now replicates from ${electedMaster.member.name}`);
 }
 
 /** Returns the nodes that report the master role. Nodes that do not answer are left out. */
 export async function mastersAmong(redis: readonly RedisNodeHandle[]): Promise<readonly RedisNodeHandle[]> {
-  const roles = await Promise.all(
-    redis.map(async (node) => ({ node, claim: await replicationOf(node).catch(ignoreStackError) })),
-  );
-  return roles.filter(({ claim }) => claim?.role === 'master').map(({ node }) => node);
+  const statuses = await Promise.all(redis.map((node) => replicationOf(node).catch(ignoreStackError)));
+  return redis.filter((_, index) => statuses[index]?.role === 'master');
 }
 
 function ignoreStackError(error: unknown): null {

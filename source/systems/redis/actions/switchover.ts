@@ -43,22 +43,14 @@ export type RedisSwitchoverOptions = {
 export type RedisSwitchoverResult = { readonly at: number; readonly text: string };
 
 /**
- * Performs a planned switchover of Redis with Sentinel. Writes are paused on the old master until the new master has
- * caught up and the old one replicates from it, so only one master ever accepts writes. Paused writes then fail with
- * READONLY.
- * On failure, priorities are restored, and writes are unpaused if the failover has not begun. If it has begun, the
- * caller must run `cleanUpRedisSwitchover`, which determines the current master.
- * No built-in command does this: SENTINEL FAILOVER leaves the old master writable for about 10 s, and the Sentinels
- * work against Redis' own FAILOVER TO. @throws StackError
+ * Performs a planned switchover. Writes are paused on the old master until the new one has caught up and taken over,
+ * and then fail with READONLY, so only one master ever accepts writes. No built-in command does this: SENTINEL FAILOVER
+ * leaves the old master writable for about 10 s, and the Sentinels work against Redis' own FAILOVER TO.
+ * On failure, priorities are restored, and writes are unpaused unless the failover has begun; if it has, the caller must
+ * run `cleanUpRedisSwitchover`, which determines the current master. @throws StackError
  */
-export async function switchOverRedis({
-  access,
-  masterName,
-  candidate,
-  before: turn,
-  signal,
-  onStep,
-}: RedisSwitchoverOptions): Promise<RedisSwitchoverResult> {
+export async function switchOverRedis(options: RedisSwitchoverOptions): Promise<RedisSwitchoverResult> {
+  const { access, masterName, candidate, before: beforePause, signal, onStep } = options;
   const logStep = (text: string) => onStep?.({ at: performance.now(), text });
   const nodes = openRedisNodes(access);
   try {
@@ -69,14 +61,14 @@ export async function switchOverRedis({
     };
     try {
       const sentinel = await makeSentinelPreferTarget(nodes, plan, logStep, signal);
-      await turn?.();
+      await beforePause?.();
       signal?.throwIfAborted();
       const at = await swapMaster(plan, sentinel, logStep);
       await waitForConvergence(nodes, plan, logStep);
       await retryOnce(restorePriorities);
-      return { at, text: `${plan.target.member.name} is master instead of ${plan.master.member.name}` };
+      return { at, text: `${plan.target.member.name} is now master (was ${plan.master.member.name})` };
     } catch (error) {
-      await restorePriorities().catch(() => logStep('not every replica-priority could be put back'));
+      await restorePriorities().catch(() => logStep('cannot restore replica-priority on every node'));
       throw error;
     }
   } finally {
@@ -97,24 +89,28 @@ async function planFor(nodes: RedisNodeHandles, named: string | null, candidate:
   const masterName = named ?? (await monitoredMasterName(nodes.sentinels));
   const [masters, watched] = await Promise.all([mastersAmong(nodes.redis), monitoredRedisNodes(nodes, masterName)]);
   const [master, ...more] = masters.filter((node) => watched.includes(node));
-  if (master === undefined) throw new StackError('rejected', 'no Redis that answers is a master');
+  if (master === undefined) throw new StackError('rejected.no-leader', 'no responding Redis node is a master');
   if (more.length > 0) {
     const names = [master, ...more].map(({ member }) => member.name).join(' and ');
-    throw new StackError('rejected', `${names} are masters at once; the Sentinels settle that first`);
+    throw new StackError(
+      'rejected.split-brain',
+      `split brain: ${names} are masters; wait until the Sentinels resolve it`,
+    );
   }
   const replicas = nodes.redis.filter((node) => !masters.includes(node));
   const statuses = await Promise.all(
     replicas
       .filter(({ member }) => candidate === null || member.name === candidate)
-      .map(async (node) => ({ node, claim: await replicationOf(node).catch(() => null) })),
+      .map(async (node) => ({ node, status: await replicationOf(node).catch(() => null) })),
   );
-  const linked = statuses.flatMap(({ node, claim }) => (claim?.link === 'up' ? [{ node, offset: claim.offset }] : []));
+  const linked = statuses.flatMap(({ node, status }) =>
+    status?.link === 'up' ? [{ node, offset: status.offset }] : [],
+  );
   const target = linked.sort((a, b) => b.offset - a.offset)[0]?.node;
-  if (target === undefined)
-    throw new StackError(
-      'rejected',
-      `${candidate === null ? 'no replica follows' : `${candidate} does not follow`} ${master.member.name}`,
-    );
+  if (target === undefined) {
+    const subject = candidate === null ? 'no replica is' : `${candidate} is not`;
+    throw new StackError('rejected.no-candidate', `${subject} replicating from ${master.member.name}`);
+  }
   return { masterName, master, target, others: replicas.filter((node) => node !== target) };
 }
 
@@ -131,13 +127,10 @@ async function makeSentinelPreferTarget(
   const { masterName, master, target, others } = plan;
   const ifPrefersTarget = async (node: RedisNodeHandle): Promise<RedisNodeHandle | null> => {
     if (nodeAt(redis, await readSentinelMasterAddress(node, masterName)) !== master) return null;
-    const reportedReplicas = (await readSentinelReplicas(node, masterName)).map((replica) => ({
-      ...replica,
-      node: nodeAt(redis, replica),
-    }));
-    const wanted = reportedReplicas.find((replica) => replica.node === target);
+    const replicas = await readSentinelReplicas(node, masterName);
+    const wanted = replicas.find((replica) => nodeAt(redis, replica) === target);
     // The lowest priority wins, except that a replica with priority 0 is never promoted.
-    const rivals = reportedReplicas.filter((replica) => replica.node !== target && replica.priority > 0);
+    const rivals = replicas.filter((replica) => nodeAt(redis, replica) !== target && replica.priority > 0);
     if (wanted === undefined || wanted.priority === 0) return null;
     return rivals.every(({ priority }) => priority > wanted.priority) ? node : null;
   };
@@ -153,14 +146,10 @@ async function makeSentinelPreferTarget(
   await target.session.ask(['config', 'set', 'replica-priority', '1']);
   for (const node of others)
     await node.session.ask(['config', 'set', 'replica-priority', '100']).catch(() => undefined);
-  logStep(`replica-priority of ${target.member.name} is 1 for now; a Sentinel looks every 10 s`);
-  const what = `a Sentinel that prefers ${target.member.name}`;
-  const sentinel = await pollUntil(findPreferringSentinel, {
-    everyMs: 200,
-    deadlineMs: sentinelRefreshTimeoutMs,
-    what,
-  });
-  logStep(`${sentinel.member.name} prefers ${target.member.name}`);
+  logStep(`replica-priority of ${target.member.name} temporarily set to 1; Sentinels check it every 10 s`);
+  const wait = { everyMs: 200, deadlineMs: sentinelRefreshTimeoutMs, what: `a Sentinel prefers ${target.member.name}` };
+  const sentinel = await pollUntil(findPreferringSentinel, wait);
+  logStep(`${sentinel.member.name} now prefers ${target.member.name} as the failover candidate`);
   return sentinel;
 }
 
@@ -173,49 +162,40 @@ async function isPreferred({ target, others }: Plan): Promise<boolean> {
 
 /**
  * Pauses writes, promotes the target, demotes the old master and unpauses. Resolves with the start time in epoch ms.
- *
- * The old master is demoted as soon as the target reports the master role, about 0.7 s before the Sentinel notices.
- * This shortens both the period with two masters and the write pause. If the Sentinel dies in between, the other
- * Sentinels find that their master is a replica and complete the failover.
+ * Demoting as soon as the target reports the master role, about 0.7 s before the Sentinel notices, shortens the pause and
+ * the time with two masters. If the Sentinel then dies, the others find their master demoted and complete the failover.
  */
 async function swapMaster(plan: Plan, sentinel: RedisNodeHandle, logStep: LogStep): Promise<number> {
   const { masterName, master, target } = plan;
   const address = await addressOf(plan, sentinel);
+  const { name } = target.member;
   let begun = false;
   try {
     const at = Date.now();
     await master.session.ask(['client', 'pause', String(pauseMs), 'write']);
-    logStep(`${master.member.name} lets writes wait`);
+    logStep(`writes paused on ${master.member.name}`);
     // Every acknowledged write precedes this offset; only replication pings follow it.
     const { offset } = await replicationOf(master);
     const hasCaughtUp = async () => ((await replicationOf(target)).offset >= offset ? true : null);
-    await pollUntil(hasCaughtUp, {
-      everyMs: 10,
-      deadlineMs: catchUpTimeoutMs,
-      what: `${target.member.name} has everything`,
-    });
-    logStep(`${target.member.name} has everything, up to offset ${offset}`);
+    await pollUntil(hasCaughtUp, { everyMs: 10, deadlineMs: catchUpTimeoutMs, what: `${name} has caught up` });
+    logStep(`${name} has caught up to offset ${offset}`);
     begun = true; // even if the reply never arrives
     await sentinel.session.ask(['sentinel', 'failover', masterName]).catch((error: unknown) => {
       begun = !(error instanceof StackError && ['rejected', 'unauthorized'].includes(error.kind));
       if (!begun) throw error; // otherwise it may have run; the poll below finds out
     });
     const isPromoted = async () => ((await replicationOf(target)).role === 'master' ? true : null);
-    await pollUntil(isPromoted, {
-      everyMs: 10,
-      deadlineMs: promotionTimeoutMs,
-      what: `${target.member.name} is promoted`,
-    });
-    logStep(`${target.member.name} is promoted`);
+    await pollUntil(isPromoted, { everyMs: 10, deadlineMs: promotionTimeoutMs, what: `${name} is promoted` });
+    logStep(`${name} promoted to master`);
     await makeReplicaOf(master, address);
-    logStep(`${master.member.name} follows ${target.member.name}, and refuses the writes that waited`);
+    logStep(`${master.member.name} now replicates from ${name} and rejects the paused writes`);
     await releaseClients(master);
     return at;
   } catch (error) {
     // Once the failover has begun, stay paused: the old master's writes could be lost. `cleanUpRedisSwitchover` cleans up.
     if (!begun) {
       await master.session.ask(['client', 'unpause']).catch(() => undefined); // expires anyway
-      logStep(`${master.member.name} lets no write wait any more`);
+      logStep(`writes resumed on ${master.member.name}`);
     }
     throw error;
   }
@@ -226,7 +206,10 @@ async function addressOf({ masterName, target }: Plan, sentinel: RedisNodeHandle
   const reportedReplicas = await readSentinelReplicas(sentinel, masterName);
   const found = reportedReplicas.find((replica) => nodeAt([target], replica) !== null);
   if (found === undefined)
-    throw new StackError('rejected', `${sentinel.member.name} does not know ${target.member.name}`);
+    throw new StackError(
+      'rejected.unknown-replica',
+      `${sentinel.member.name} has not discovered ${target.member.name}`,
+    );
   return found;
 }
 
@@ -240,20 +223,17 @@ async function releaseClients({ session }: RedisNodeHandle): Promise<void> {
 }
 
 /** Waits until all responding Sentinels report the new master and all other responding nodes replicate from it. */
-async function waitForConvergence(
-  { redis, sentinels }: RedisNodeHandles,
-  { masterName, target, master, others }: Plan,
-  logStep: LogStep,
-): Promise<void> {
+async function waitForConvergence(nodes: RedisNodeHandles, plan: Plan, logStep: LogStep): Promise<void> {
+  const { masterName, target, master, others } = plan;
   const agreed = async (): Promise<true | null> => {
     const named = await Promise.all(
-      sentinels.map((node) => readSentinelMasterAddress(node, masterName).catch(() => null)),
+      nodes.sentinels.map((node) => readSentinelMasterAddress(node, masterName).catch(() => null)),
     );
-    if (!named.every((address) => address === null || nodeAt(redis, address) === target)) return null;
+    if (!named.every((address) => address === null || nodeAt(nodes.redis, address) === target)) return null;
     const statuses = await Promise.all([master, ...others].map((node) => replicationOf(node).catch(() => null)));
-    return statuses.every((claim) => claim === null || claim.link === 'up') ? true : null;
+    return statuses.every((status) => status === null || status.link === 'up') ? true : null;
   };
-  const what = `all follow ${target.member.name}`;
+  const what = `all nodes and Sentinels have switched to ${target.member.name}`;
   await pollUntil(agreed, { everyMs: 100, deadlineMs: convergenceTimeoutMs, what });
-  logStep(`the Sentinels agree on ${target.member.name}, and the others follow it`);
+  logStep(`the Sentinels agree on ${target.member.name}, and the other nodes replicate from it`);
 }

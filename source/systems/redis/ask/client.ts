@@ -99,15 +99,15 @@ const isReply = (error: Error): boolean => error.name === 'ReplyError';
 export function explainRedis(error: unknown, subject: string): StackError | null {
   const text = messageOf(error);
   if (error instanceof Error && isDenied(error)) {
-    const why = 'lets in nobody from outside of its container (protected-mode): give it a password, or switch that off';
-    return new StackError('rejected', `${subject} ${why}`, { cause: error });
+    const why = 'rejects connections from outside its container: set a password or turn off protected-mode';
+    return new StackError('rejected.protected-mode', `${subject} ${why}`, { cause: error });
   }
   if (error instanceof Error && isReply(error)) {
     if (/^NOAUTH/.test(text)) return missingPasswordError(subject, error);
     const kind = /^(NOAUTH|WRONGPASS|NOPERM|ERR invalid password|ERR AUTH)/.test(text) ? 'unauthorized' : 'rejected';
     return failure(kind, subject, error, text);
   }
-  if (/RESP type|ParserError/.test(text)) return failure('garbage', subject, error, 'not RESP');
+  if (/RESP type|ParserError/.test(text)) return failure('garbage', subject, error, 'not the Redis protocol (RESP)');
   if (/Connection is closed|aborted due to connection close|isn't writeable/.test(text)) {
     return failure('closed', subject, error);
   }
@@ -117,10 +117,9 @@ export function explainRedis(error: unknown, subject: string): StackError | null
 /** Parses an INFO reply into its keys and values. */
 export function parseInfo(text: string): ReadonlyMap<string, string> {
   const lines = text.split('\r\n').filter((line) => line !== '' && !line.startsWith('#'));
-  return new Map(
-    lines.map((line) => {
-      const colon = line.indexOf(':');
-      return [line.slice(0, colon), line.slice(colon + 1)];
-    }),
-  );
+  return parsePairs(lines, ':');
 }
+
+/** Splits each item into a name and a value at the first separator. */
+export const parsePairs = (items: readonly string[], separator: string): ReadonlyMap<string, string> =>
+  new Map(items.map((item) => [item.slice(0, item.indexOf(separator)), item.slice(item.indexOf(separator) + 1)]));

@@ -12,16 +12,15 @@ export function parseCluster(info: unknown, nodes: unknown): RedisCluster | null
   return {
     ok: state === 'ok',
     nodes: lines.map((line) => {
-      const [, place = '', flags = '', , , , , , ...slots] = line.split(' ');
-      const [id = '', master = ''] = [line.split(' ')[0], line.split(' ')[3]];
-      const marks = flags.split(',');
+      const [id = '', address = '', flags = '', master = '', , , , , ...slots] = line.split(' ');
+      const flagList = flags.split(',');
       return {
         id,
-        address: place.replace(/@.*$/, ''),
+        address: address.replace(/@.*$/, ''),
         masterId: master === '-' || master === '' ? null : master,
-        failed: marks.includes('fail'),
+        failed: flagList.includes('fail'),
         slots: slots.filter((range) => /^\d/.test(range)).reduce((sum, range) => sum + slotCountOf(range), 0),
-        ...(marks.includes('myself') ? { self: true as const } : {}),
+        ...(flagList.includes('myself') ? { self: true as const } : {}),
       };
     }),
   };

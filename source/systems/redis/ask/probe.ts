@@ -4,7 +4,7 @@ import { createPersistentProbe, subjectOf } from '../../kit/connection.ts';
 import { failure } from '../../kit/failures.ts';
 import { numberOf, numberOrNull } from '../../kit/fields.ts';
 import type { Probe } from '../../kit/probe.ts';
-import { explainRedis, openRedisClient, parseInfo, type RedisCommand } from './client.ts';
+import { explainRedis, openRedisClient, parseInfo, parsePairs, type RedisCommand } from './client.ts';
 import { parseCluster } from './cluster.ts';
 
 const sections = ['server', 'clients', 'memory', 'persistence', 'replication', 'stats', 'keyspace'] as const;
@@ -50,7 +50,7 @@ export function parseRedisInfo(text: string, subject = 'redis'): RedisProbeResul
   const info = parseInfo(text);
   const active = info.get('role') === 'active-replica';
   const role = active ? 'master' : info.get('role');
-  if (role !== 'master' && role !== 'slave') throw failure('garbage', subject, undefined, 'INFO without a role');
+  if (role !== 'master' && role !== 'slave') throw failure('garbage', subject, undefined, 'the INFO reply has no role');
   const replica = role === 'slave';
   return {
     // Valkey also reports the Redis version it is compatible with, so its own version is checked first.
@@ -96,15 +96,12 @@ const refusalCommands: readonly RedisCommand[] = [
 ];
 
 /**
- * Determines why a master refuses writes. After a failed snapshot, PING fails like every write unless
- * stop-writes-on-bgsave-error is off. With too few good replicas, only writes fail (src/server.c, processCommand;
- * src/replication.c, checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c,
- * CLUSTERDOWN).
+ * Determines why a master rejects writes. After a failed snapshot, PING fails too unless stop-writes-on-bgsave-error is
+ * off. With too few good replicas, only writes fail (src/server.c, processCommand; src/replication.c,
+ * checkGoodReplicasStatus). In a failed cluster, every key command fails (src/cluster.c, CLUSTERDOWN).
  */
-export function writeRefusalOf(
-  text: string,
-  [ping, config, cluster]: readonly unknown[],
-): Pick<RedisProbeResult, 'full'> {
+export function writeRefusalOf(text: string, replies: readonly unknown[]): Pick<RedisProbeResult, 'full'> {
+  const [ping, config, cluster] = replies;
   if (ping instanceof Error && /^MISCONF/.test(ping.message)) return { full: 'snapshot' };
   if (/^cluster_state:fail/m.test(String(cluster))) return { full: 'cluster' };
   const wanted = Array.isArray(config) ? numberOf(config[1]) : 0;
@@ -114,17 +111,13 @@ export function writeRefusalOf(
 
 /** Parses INFO lines such as `slave0:ip=172.28.3.2,port=6379,state=online,offset=1400,lag=0`. */
 function replicasOf(info: ReadonlyMap<string, string>): RedisProbeResult['replicas'] {
-  return [...info]
-    .filter(([key]) => /^slave\d+$/.test(key))
-    .map(([, value]) => {
-      const pairs = pairsOf(value);
-      return {
-        address: `${pairs.get('ip') ?? ''}:${pairs.get('port') ?? ''}`,
-        state: pairs.get('state') ?? '',
-        offset: numberOf(pairs.get('offset')),
-        lagSeconds: numberOf(pairs.get('lag')),
-      };
-    });
+  const replicas = [...info].filter(([key]) => /^slave\d+$/.test(key)).map(([, value]) => pairsOf(value));
+  return replicas.map((pairs) => ({
+    address: `${pairs.get('ip') ?? ''}:${pairs.get('port') ?? ''}`,
+    state: pairs.get('state') ?? '',
+    offset: numberOf(pairs.get('offset')),
+    lagSeconds: numberOf(pairs.get('lag')),
+  }));
 }
 
 /** Sums the key counts from INFO lines such as `db0:keys=12,expires=3,avg_ttl=0`. */
@@ -133,10 +126,4 @@ const keysOf = (info: ReadonlyMap<string, string>): number =>
     .filter(([key]) => /^db\d+$/.test(key))
     .reduce((sum, [, value]) => sum + numberOf(pairsOf(value).get('keys')), 0);
 
-const pairsOf = (text: string): ReadonlyMap<string, string> =>
-  new Map(
-    text.split(',').map((pair) => {
-      const equals = pair.indexOf('=');
-      return [pair.slice(0, equals), pair.slice(equals + 1)];
-    }),
-  );
+const pairsOf = (text: string) => parsePairs(text.split(','), '=');

@@ -2,7 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
 import { subjectOf } from '../../kit/connection.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
-import { failure } from '../../kit/failures.ts';
+import { noEndpointError } from '../../kit/failures.ts';
 import type { RedisClient, RedisCommand } from './client.ts';
 
 export type RedisSession = {
@@ -31,7 +31,7 @@ export function openRedisSession(access: Access, timeoutMs: number): RedisSessio
     subject,
     async ask(...commands) {
       const { explainRedis, openRedisClient } = await import('./client.ts');
-      if (access.endpoint === null) throw failure('unreachable', subject, undefined, 'no published port, no address');
+      if (access.endpoint === null) throw noEndpointError(subject);
       if (client?.isDead?.()) drop();
       client ??= openRedisClient(access.endpoint, access, timeoutMs);
       try {

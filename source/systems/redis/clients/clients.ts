@@ -25,20 +25,8 @@ export const clients: ClientQueries = {
   },
 
   cures: [
-    {
-      of: 'stranded',
-      text: 'Give its Redis client the Sentinels and the name of the master, not the address of a node.',
-      source,
-    },
-    {
-      of: 'late',
-      text: 'Have its Redis client ask the Sentinels again at every reconnection, and check ROLE.',
-      source,
-    },
-    {
-      of: 'hangs',
-      text: 'Give its Redis client a timeout, after which it reconnects and asks the Sentinels again.',
-      source,
-    },
+    { of: 'stranded', source, text: "Give the Redis client the Sentinels and the master's name, not a node address." },
+    { of: 'late', source, text: 'Make the Redis client query the Sentinels and check ROLE on every reconnect.' },
+    { of: 'hangs', source, text: 'Set a timeout in the Redis client, so that it reconnects through the Sentinels.' },
   ],
 };

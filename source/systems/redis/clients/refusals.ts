@@ -21,27 +21,18 @@ export const openRefusalsProbe: OpenProbe<readonly RefusalCounter[]> = (access, 
 function refusalsIn(info: ReadonlyMap<string, string>): readonly RefusalCounter[] {
   const of = (name: string): string => info.get(name) ?? 'unknown';
   const maxMemory = numberOf(of('maxmemory'));
-  const memory = `now ${bytes(numberOf(of('used_memory')))} of ${maxMemory === 0 ? 'any amount' : bytes(maxMemory)}, policy ${of('maxmemory_policy')}`;
+  const limit = maxMemory === 0 ? 'no limit' : `limit ${bytes(maxMemory)}`;
+  const memory = `${bytes(numberOf(of('used_memory')))} used, ${limit}, policy ${of('maxmemory_policy')}`;
+  const disk = `last snapshot: ${of('rdb_last_bgsave_status')}, append-only file: ${of('aof_last_write_status')}`;
+  const replicas = `${of('connected_slaves')} connected now`;
   const kinds = [
-    ['evicted keys', 'evicted_keys', `maxmemory was reached, and keys made room (${memory})`],
-    ['evicted clients', 'evicted_clients', 'the buffers of all clients took more than maxmemory-clients'],
-    ['connections', 'rejected_connections', `it had as many clients as it takes (maxclients ${of('maxclients')})`],
+    ['evicted keys', 'evicted_keys', `maxmemory was reached, so keys were evicted (${memory})`],
+    ['evicted clients', 'evicted_clients', 'client buffers exceeded maxmemory-clients'],
+    ['connections', 'rejected_connections', `the connection limit was reached (maxclients ${of('maxclients')})`],
     ['OOM', 'errorstat_OOM', `maxmemory was reached, and no key could be evicted (${memory})`],
-    [
-      'MISCONF',
-      'errorstat_MISCONF',
-      `it could not write to its disk (last snapshot: ${of('rdb_last_bgsave_status')}, append-only file: ${of('aof_last_write_status')})`,
-    ],
-    [
-      'NOREPLICAS',
-      'errorstat_NOREPLICAS',
-      `fewer replicas kept up than min-replicas-to-write (${of('connected_slaves')} connected now)`,
-    ],
-    [
-      'READONLY',
-      'errorstat_READONLY',
-      'it was written to as a replica: by a client that missed a failover, or by a drill',
-    ],
+    ['MISCONF', 'errorstat_MISCONF', `Redis could not write to disk (${disk})`],
+    ['NOREPLICAS', 'errorstat_NOREPLICAS', `fewer replicas than min-replicas-to-write were in sync (${replicas})`],
+    ['READONLY', 'errorstat_READONLY', 'a drill, or a client that missed a failover, wrote to this replica'],
   ] as const;
   return kinds
     .map(([id, field, why]) => ({ id, count: numberOf(of(field).replace('count=', '')), added: 0, why }))

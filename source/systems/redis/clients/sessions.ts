@@ -2,7 +2,7 @@ import { StackError } from '../../../base/errors.ts';
 import { numberOf } from '../../kit/fields.ts';
 import type { Session } from '../../kit/sessions.ts';
 import type { OpenProbe } from '../../system.ts';
-import { parseInfo } from '../ask/client.ts';
+import { parseInfo, parsePairs } from '../ask/client.ts';
 import { createRedisProbe } from './probe.ts';
 
 /** CLIENT LIST blocks the server while it builds the list, which takes about 1 ms for this many clients. */
@@ -14,7 +14,10 @@ export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, de
     const [info] = await send([['info', 'clients']]);
     const clients = numberOf(parseInfo(String(info)).get('connected_clients'));
     if (clients > maxClients) {
-      throw new StackError('rejected', `${subject} has ${clients} clients: more than ${maxClients} are not listed`);
+      throw new StackError(
+        'rejected.too-many-clients',
+        `${subject} has ${clients} clients; the limit for listing them is ${maxClients}`,
+      );
     }
     return parseClients(String((await send([['client', 'list']]))[0]));
   });
@@ -22,13 +25,12 @@ export const openRedisSessionsProbe: OpenProbe<readonly Session[]> = (access, de
 /** Parses CLIENT LIST output as documented by Redis. Client names and user names cannot contain spaces. */
 export const parseClients = (text: string): readonly Session[] =>
   text.split('\n').flatMap((line) => {
-    const fields = new Map(
-      line.split(' ').map((part) => [part.slice(0, part.indexOf('=')), part.slice(part.indexOf('=') + 1)]),
-    );
+    const fields = parsePairs(line.split(' '), '=');
     const of = (name: string): string => fields.get(name) ?? '';
     const flags = of('flags');
     if (of('id') === '' || isInternalClient(of('name'), flags)) return [];
     const idle = numberOf(of('idle'));
+    const address = of('addr');
     const command = of('cmd').replace('|', ' ');
     return [
       {
@@ -36,12 +38,8 @@ export const parseClients = (text: string): readonly Session[] =>
         user: of('user'),
         database: `db${of('db')}`,
         application: of('name').slice(0, 200),
-        address: /^\//.test(of('addr'))
-          ? null
-          : of('addr')
-              .replace(/:\d+$/, '')
-              .replace(/^\[|\]$/g, ''),
-        port: numberOf(of('addr').split(':').at(-1)),
+        address: address.startsWith('/') ? null : address.replace(/:\d+$/, '').replace(/^\[|\]$/g, ''),
+        port: numberOf(address.split(':').at(-1)),
         ageMs: Math.max(0, numberOf(of('age')) - 1) * 1_000,
         state: flags.includes('x') ? 'idle in transaction' : flags.includes('b') || idle === 0 ? 'active' : 'idle',
         sinceMs: idle * 1_000,

@@ -10,26 +10,26 @@ const replication = 'redis src/replication.c';
 const linkCauses: readonly RestartCause[] = [
   {
     pattern: /Opening the temp file needed for MASTER <-> REPLICA synchronization: (.+)/,
-    cause: 'it cannot write what it copies from its master: $1',
-    mend: 'Make its data folder writable for the user that Redis runs as, and see that there is room: df /data',
-    source: `${replication}, syncWithMaster: it tries for 5 s, and answers nobody meanwhile`,
+    cause: 'the data from the master cannot be written to disk: $1',
+    mend: 'Make the data directory writable for the Redis user, and check its free space: df /data',
+    source: `${replication}, syncWithMaster: Redis retries for 5 s and does not respond in that time`,
   },
   {
     pattern: /WRONGPASS|invalid password|NOAUTH|NOPERM|Unable to AUTH to MASTER/,
-    cause: 'its master refuses the password that it has (masterauth)',
-    mend: 'Restart it where its container has the right one: the action "Restart". Else, in redis-cli at the replica (`E` on the screen):\nCONFIG SET masterauth PASSWORD',
+    cause: 'the master rejects its password (masterauth)',
+    mend: 'If the container is configured with the correct password, use the action "Restart". Otherwise, run this in redis-cli on the replica (`E` in the UI):\nCONFIG SET masterauth PASSWORD',
     source: `${replication}, syncWithMaster`,
   },
   {
     pattern: /Error condition on socket for SYNC: (.+)|Unable to connect to MASTER: (.+)/,
-    cause: 'it cannot connect to its master: $1',
-    mend: 'Look whether the master runs and can be reached at the address that the replica has: INFO replication, master_host.',
+    cause: 'the connection failed: $1',
+    mend: 'Check that the master is running and reachable at the address that the replica uses (master_host in INFO replication).',
     source: `${replication}, connectWithMaster`,
   },
   {
     pattern: /Timeout (?:connecting to|receiving bulk data from) (?:the )?MASTER/i,
-    cause: 'its master does not answer in time',
-    mend: 'Look for what is slow: the network between them, or a master that is busy writing its snapshot. For longer: raise repl-timeout on both.',
+    cause: 'the connection timed out',
+    mend: 'Check for a slow network, or a master that is busy writing a snapshot. As a long-term fix, raise repl-timeout on both nodes.',
     source: `${replication}, replicationCron`,
   },
 ];
@@ -47,23 +47,25 @@ function recentFullResyncs(lines: readonly string[]): readonly string[] {
   return lines.filter((line) => fullResyncPattern.test(line) && last - at(line) < resyncWindowMs);
 }
 
-/** Checks for Redis nodes whose password was changed and for replicas that have no link to their master. */
+const passwordFix =
+  'Restart the node to discard the change made with CONFIG SET. To change the password permanently, change it on every node.';
+
 export const redisLinkChecks: readonly Check[] = [
   {
     id: 'redis.password',
     area: 'redis',
-    what: 'every node takes the password that its container has',
-    why: 'Sentinels, replicas and the application are refused as we are: a master is replaced, and what it goes on taking from those who know its new password is lost.',
-    mend: 'Restart it: what CONFIG SET has changed is gone then. To change the password for good, change it for all of them.',
+    what: 'every node accepts the password configured for its container',
+    why: 'The node also rejects Sentinels, replicas and the application. If it is the master, it is replaced, and writes from clients that know the new password are lost.',
+    mend: passwordFix,
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/security/acl/ (requirepass)',
     find: findChangedPasswords,
   },
   {
     id: 'redis.link',
     area: 'redis',
-    what: 'every replica can follow its master',
-    why: 'A replica without a link gets no writes: what its master takes meanwhile stands on fewer nodes, and is lost with them.',
-    mend: 'Read its log: paws-top logs SERVICE.',
+    what: 'every replica can replicate from its master',
+    why: 'A disconnected replica receives no writes, so new data has fewer copies and is lost if those nodes fail.',
+    mend: 'Read the log of the replica: paws-top logs SERVICE.',
     source: 'https://redis.io/docs/latest/operate/oss_and_stack/management/replication/',
     find: findBrokenReplicationLinks,
   },
@@ -76,9 +78,11 @@ function findChangedPasswords({ seen }: DoctorFacts): readonly CheckProblem[] {
     if (problem?.kind !== 'unauthorized' || !/WRONGPASS|invalid password/.test(problem.message)) return [];
     // A node that has never answered may also have been the master.
     const replaced = master !== null && master !== name && value?.role !== 'slave';
-    const dataLossWarning = replaced ? `; if it was master before ${master}, what it still takes will be lost` : '';
-    const text = `it wants another password than its container was started with${dataLossWarning}`;
-    const mend = `Restart it: what CONFIG SET has changed is gone then. To change the password for good, change it for all of them.\ndocker restart ${container}`;
+    const dataLossWarning = replaced
+      ? `; if it was master before ${master}, writes that it still accepts will be lost`
+      : '';
+    const text = `the node rejects the password that its container was started with${dataLossWarning}`;
+    const mend = `${passwordFix}\ndocker restart ${container}`;
     return [{ level: 'bad', subject: name, text, how: `AUTH: ${problem.message}`, mend }];
   });
 }
@@ -92,19 +96,14 @@ function findBrokenReplicationLinks({ seen, lastLines }: DoctorFacts): readonly 
     const lines = lastLines[row.container ?? ''] ?? [];
     const resyncs = recentFullResyncs(lines);
     if (resyncs.length < resyncLoopThreshold) {
-      const since = {
-        [row.container ?? '']: lines.slice(lines.findLastIndex((line) => linkRestoredPattern.test(line)) + 1),
-      };
-      return diagnoseFromLog(row, 'it has no link to its master', { lastLines: since, causes: linkCauses });
+      const recent = lines.slice(lines.findLastIndex((line) => linkRestoredPattern.test(line)) + 1);
+      const since = { [row.container ?? '']: recent };
+      return diagnoseFromLog(row, 'the replication link is down', { lastLines: since, causes: linkCauses });
     }
-    return [
-      {
-        level: 'bad',
-        subject: row.name,
-        text: `it copies all of its master again and again, and is cut off before it has caught up`,
-        how: `it said ${resyncs.length} times: ${resyncs.at(-1)?.trim()}`,
-        mend: 'Give the master more room for what is written meanwhile, in redis-cli there:\nCONFIG SET client-output-buffer-limit "replica 0 0 0"',
-      },
-    ];
+    const text = 'the replica keeps repeating a full resync and is disconnected before it catches up';
+    const how = `logged ${resyncs.length} times: ${resyncs.at(-1)?.trim()}`;
+    const mend =
+      'Raise the replication buffer limit in redis-cli on the master:\nCONFIG SET client-output-buffer-limit "replica 0 0 0"';
+    return [{ level: 'bad', subject: row.name, text, how, mend }];
   });
 }

@@ -6,6 +6,5 @@ import type { RedisFacts } from './examined.ts';
 
 export const examination: Examination<RedisFacts> = {
   checks: [...redisChecks, ...redisLinkChecks],
-  read: ({ access }, { unread }) =>
-    unread.attempt(`The settings of ${access.member.name}`, () => readRedisFacts(access)),
+  read: ({ access }, { unread }) => unread.attempt(`Settings of ${access.member.name}`, () => readRedisFacts(access)),
 };

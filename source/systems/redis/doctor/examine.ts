@@ -1,5 +1,5 @@
 import type { Access } from '../../../engine/types.ts';
-import { fieldsOf, textOf } from '../../kit/fields.ts';
+import { textOf } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs } from '../../kit/read-failures.ts';
 import { parseInfo } from '../ask/client.ts';
 import { openRedisSession } from '../ask/session.ts';
@@ -28,10 +28,7 @@ export async function readRedisFacts(access: Access): Promise<RedisFacts> {
     const names = [...settings, ...secrets];
     const commands = names.map((name) => ['config', 'get', name] as const);
     const [info, ...replies] = await session.ask(['info', 'server'], ...commands);
-    const found = Object.assign({}, ...replies.map((reply) => fieldsOf(fieldsOfReply(reply)))) as Record<
-      string,
-      unknown
-    >;
+    const found = Object.fromEntries(replies.flatMap((reply) => Object.entries(fieldsOfReply(reply))));
     return {
       member: access.member.name,
       config: Object.fromEntries(settings.flatMap((name) => (name in found ? [[name, textOf(found[name])]] : []))),

@@ -14,10 +14,7 @@ const splitBrainWindowMs = 12_000;
 
 export const drills: DrillSupport = {
   roles: {
-    master: {
-      of: ({ redis }) => listOfName(redis?.master),
-      missing: 'no Redis master can be seen: wait until there is one',
-    },
+    master: { of: ({ redis }) => listOfName(redis?.master), missing: 'Redis has no master: wait until there is one' },
     replica: {
       of: ({ redis }) =>
         (redis?.members ?? [])
@@ -40,7 +37,7 @@ export const drills: DrillSupport = {
     {
       id: 'redis-master-pause',
       label: 'freeze master',
-      does: 'Freezes the container of the Redis master; it is still a master when it wakes up.',
+      does: 'Freezes the container of the Redis master; it still acts as a master when it resumes.',
       breaks: [{ fault: { kind: 'pause' }, target: 'redis.master' }],
       expects: { redis: newLeader },
       ...holdUntilRecovered,
@@ -48,7 +45,7 @@ export const drills: DrillSupport = {
     {
       id: 'redis-master-partition',
       label: 'cut off master',
-      does: 'Cuts the Redis master from all other members by firewall, while clients on the host still write to it.',
+      does: 'Isolates the Redis master from all other members with firewall rules, while clients on the host can still write to it.',
       breaks: [{ fault: { kind: 'partition', from: 'all' }, target: 'redis.master' }],
       expects: { redis: newLeader },
       ...holdUntilRecovered,
@@ -56,7 +53,7 @@ export const drills: DrillSupport = {
     {
       id: 'redis-failover',
       label: 'fail over',
-      does: 'SENTINEL FAILOVER as it is: the old master goes on taking writes beside the new one for about 10 s.',
+      does: 'Runs a plain SENTINEL FAILOVER; both the old and the new master accept writes for about 10 s (split brain).',
       breaks: [{ fault: { kind: 'sentinel-failover' }, target: 'redis.master' }],
       expects: { redis: newLeader },
       ...holdFor(splitBrainWindowMs),
@@ -64,7 +61,7 @@ export const drills: DrillSupport = {
     {
       id: 'redis-switchover',
       label: 'switch over',
-      does: 'The planned switchover of paws-top: writes are held until the replica has them all, then it is promoted.',
+      does: 'Runs a planned switchover: pauses writes until a replica has caught up, then promotes that replica.',
       breaks: [{ fault: { kind: 'redis-switchover' }, target: 'redis.master' }],
       expects: { redis: { ...newLeader, loss: 'none' } },
       ...nothingToUndo,

@@ -11,7 +11,7 @@ import {
   ledgerRequestTimeoutMs,
   type WriteOutcome,
 } from '../../kit/drills/ledger-store.ts';
-import { failure, messageOf, socketFailure } from '../../kit/failures.ts';
+import { failure, messageOf, noEndpointError, socketFailure } from '../../kit/failures.ts';
 import { explainRedis, openRedisClient, type RedisClient, type RedisCommand } from '../ask/client.ts';
 
 /** A deletion reaches the replicas within milliseconds, unless one of them is being promoted. */
@@ -27,18 +27,16 @@ const ledgerTtlSeconds = 86_400;
  */
 const refusals = /^(READONLY|NOREPLICAS|LOADING|MASTERDOWN|MISCONF|OOM|NOAUTH|NOPERM|BUSY)\b/;
 
+const noMasterError = () => new StackError('rejected.no-leader', 'no responding Redis node is a master');
+
 /** Stores a run's ledger IDs in one Redis set, so that each write and the final read take a single command. */
 export function openRedisStore(access: readonly Access[], run: string): LedgerStore {
   const key = `paws-top:ledger:${run}`;
 
   /** Sends commands to a member over a new connection. Returns null if the member is not a master. */
-  const onMaster = async (
-    memberAccess: Access,
-    commands: readonly RedisCommand[],
-    timeoutMs = ledgerRequestTimeoutMs,
-  ): Promise<readonly unknown[] | null> => {
-    const subject = subjectOf(memberAccess.member.name, memberAccess.endpoint);
-    const client = openRedisMemberClient(memberAccess, timeoutMs);
+  const onMaster = async (target: Access, commands: readonly RedisCommand[], timeoutMs = ledgerRequestTimeoutMs) => {
+    const subject = subjectOf(target.member.name, target.endpoint);
+    const client = openRedisMemberClient(target, timeoutMs);
     try {
       return await withMemberTimeout(sendIfMaster(client, commands), timeoutMs, subject);
     } catch (error) {
@@ -50,41 +48,37 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
   /** Runs the commands on the first master that answers, trying the members in order. */
   const onAnyMaster = async (...commands: RedisCommand[]): Promise<readonly unknown[]> => {
     let last: unknown = null;
-    for (const memberAccess of access) {
+    for (const target of access) {
       try {
-        const replies = await onMaster(memberAccess, commands);
+        const replies = await onMaster(target, commands);
         if (replies !== null) return replies;
       } catch (error) {
         last = error;
       }
     }
-    throw last ?? new StackError('rejected', 'No Redis member is a master');
+    throw last ?? noMasterError();
   };
 
   /**
    * Whether the key could reappear from this member: it still has the key, or it is a disconnected replica that may be
    * about to be promoted. False if it does not answer, because a returning replica resyncs from its master.
    */
-  const mayRetainKey = async (memberAccess: Access): Promise<boolean> => {
-    const client = openRedisMemberClient(memberAccess, ledgerRequestTimeoutMs);
+  const mayRetainKey = async (target: Access): Promise<boolean> => {
+    const client = openRedisMemberClient(target, ledgerRequestTimeoutMs);
     const pending = client
       .send([['role'], ['exists', key]])
       .then(([role, has]) => isDisconnectedReplica(role) || has !== 0);
-    return withMemberTimeout(
-      pending,
-      ledgerRequestTimeoutMs,
-      subjectOf(memberAccess.member.name, memberAccess.endpoint),
-    )
+    return withMemberTimeout(pending, ledgerRequestTimeoutMs, target.member.name)
       .catch(() => false)
       .finally(() => client.close());
   };
 
   /** Deletes the key on every master, because during a split brain it is unknown which one will remain master. */
   const unlinkOnMasters = async (): Promise<void> => {
-    const pending = await Promise.allSettled(access.map((memberAccess) => onMaster(memberAccess, [['unlink', key]])));
+    const pending = await Promise.allSettled(access.map((target) => onMaster(target, [['unlink', key]])));
     if (pending.some((one) => one.status === 'fulfilled' && one.value !== null)) return;
     const refused = pending.find((one) => one.status === 'rejected');
-    throw refused?.reason ?? new StackError('rejected', 'No Redis member is a master');
+    throw refused?.reason ?? noMasterError();
   };
 
   return {
@@ -100,9 +94,9 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
       await onAnyMaster(['sadd', key, placeholderElement], ...mark);
     },
     async read(member) {
-      const memberAccess = ledgerAccessOf(access, member);
-      const replies = await onMaster(memberAccess, [['smembers', key]], finalReadTimeoutMs);
-      if (replies === null) throw failure('rejected', member, undefined, 'it is not a master');
+      const target = ledgerAccessOf(access, member);
+      const replies = await onMaster(target, [['smembers', key]], finalReadTimeoutMs);
+      if (replies === null) throw failure('rejected', member, undefined, 'the node is not a master');
       const ids = replies[0];
       if (!Array.isArray(ids)) throw ids instanceof Error ? ids : failure('garbage', member);
       return new Set(ids.map(String).filter((id) => id !== placeholderElement));
@@ -112,7 +106,7 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
       const replies = await onAnyMaster(...names.map((name): RedisCommand => ['config', 'get', name]));
       const [appendonly, appendfsync, minReplicas, policy] = replies.map(settingOf);
       const file = appendonly === 'no' ? 'no append-only file' : `appendfsync ${appendfsync ?? 'unknown'}`;
-      const evicts = policy === 'noeviction' ? '' : `; maxmemory-policy ${policy ?? 'unknown'} may evict ids`;
+      const evicts = policy === 'noeviction' ? '' : `; maxmemory-policy ${policy ?? 'unknown'} may evict test writes`;
       return `asynchronous replication; ${file}; min-replicas-to-write ${minReplicas ?? 'unknown'}${evicts}`;
     },
     async clean() {
@@ -123,10 +117,8 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
         const first = access[kept.indexOf(true)];
         if (first === undefined) return;
         if (performance.now() >= deadline) {
-          throw new StackError(
-            'precondition',
-            `${first.member.name} does not follow its master yet, and keeps the ledger`,
-          );
+          const why = `${first.member.name} is not replicating from its master yet`;
+          throw new StackError('precondition.ledger-not-deleted', `cannot delete the ledger: ${why}`);
         }
         await sleep(deletionPollMs);
       }
@@ -137,16 +129,13 @@ export function openRedisStore(access: readonly Access[], run: string): LedgerSt
 /** Placeholder element that creates the key, so that its expiry is set before the first ID is written. */
 const placeholderElement = 'began';
 
-export function openRedisMemberClient(memberAccess: Access, timeoutMs: number): RedisClient {
-  const { endpoint, member } = memberAccess;
-  if (endpoint === null) throw failure('unreachable', member.name, undefined, 'no published port, no address');
-  return openRedisClient(endpoint, memberAccess, timeoutMs);
+export function openRedisMemberClient(target: Access, timeoutMs: number): RedisClient {
+  const { endpoint, member } = target;
+  if (endpoint === null) throw noEndpointError(member.name);
+  return openRedisClient(endpoint, target, timeoutMs);
 }
 
-async function sendIfMaster(
-  client: RedisClient,
-  commands: readonly RedisCommand[],
-): Promise<readonly unknown[] | null> {
+async function sendIfMaster(client: RedisClient, commands: readonly RedisCommand[]) {
   if (!(await isMaster(client))) return null;
   const replies = await client.send(commands);
   const refused = replies.find((reply) => reply instanceof Error && !/^(NOPERM|ERR unknown)/.test(reply.message));
@@ -168,8 +157,8 @@ const isDisconnectedReplica = (role: unknown): boolean =>
 /** Returns the value from a CONFIG GET reply, or null if the command was not permitted. */
 const settingOf = (reply: unknown): string | null => (Array.isArray(reply) ? String(reply[1] ?? '') : null);
 
-function openLedgerConnection(memberAccess: Access, key: string): LedgerConnection {
-  const client = openRedisMemberClient(memberAccess, ledgerRequestTimeoutMs);
+function openLedgerConnection(target: Access, key: string): LedgerConnection {
+  const client = openRedisMemberClient(target, ledgerRequestTimeoutMs);
   return {
     check: () => isMaster(client),
     async write(id) {

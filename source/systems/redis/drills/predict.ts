@@ -20,35 +20,30 @@ const infoMs = 10_000;
 const timerMs = 200;
 
 /** Predicts the write downtime of Redis with Sentinel during a drill (based on redis src/sentinel.c). */
-export function predictRedis(question: PredictionInput): Prediction {
-  const { broken, seen } = question;
+export function predictRedis(input: PredictionInput): Prediction {
+  const { broken, seen } = input;
   const master = broken.filter(({ system, name }) => system === 'redis' && name === seen.report.redis?.master);
   const kinds = master.map(({ fault }) => fault.kind);
   if (kinds.includes('redis-switchover')) {
-    return predictionOf([
-      predictionStep(
-        0,
-        2000,
-        `writes go on until a Sentinel has seen who is to follow, up to ${formatSecondsRange(infoMs)}; then they are held until the replica has them all and is promoted, 2 s at most`,
-      ),
-    ]);
+    const wait = `writes continue for up to ${formatSecondsRange(infoMs)}, until a Sentinel prefers the candidate`;
+    return predictionOf([predictionStep(0, 2000, `${wait}; then they pause for at most 2 s while it is promoted`)]);
   }
   if (kinds.includes('sentinel-failover')) {
-    const text = 'no vote is needed, so a replica is promoted within 2 s, and until the old master is corrected';
-    return predictionOf([predictionStep(0, 2000, `${text}, about 10 s, both take writes`)]);
+    const text = 'a replica is promoted within 2 s without a vote; both masters accept writes for about 10 s';
+    return predictionOf([predictionStep(0, 2000, `${text}, until the old one is demoted`)]);
   }
   const fault = master.map((one) => one.fault).find(triggersFailover);
   if (fault === undefined) {
-    const network = predictNetworkFaults(
-      broken.filter(({ system }) => system === 'redis'),
-      'answers',
-    );
-    return network ?? predictNoDowntime(noDowntimeReason(question));
+    const faulted = broken.filter(({ system }) => system === 'redis');
+    return predictNetworkFaults(faulted, 'answers') ?? predictNoDowntime(noDowntimeReason(input));
   }
-  if (!canElect(question)) {
-    return predictionOf([predictionStep(0, 0, 'nobody is there who could promote a replica'), healingStep(question)]);
+  if (!canElect(input)) {
+    return predictionOf([
+      predictionStep(0, 0, 'too few Sentinels or replicas remain to fail over'),
+      healingStep(input),
+    ]);
   }
-  return predictFailover(fault, question);
+  return predictFailover(fault, input);
 }
 
 /** Whether the fault hides the master from the Sentinels. A master cut off only from its replicas remains master. */
@@ -60,30 +55,16 @@ function predictFailover(fault: Fault, { seen }: PredictionInput): Prediction {
   const down = formatSecondsRange(downAfterMs);
   const ping = Math.min(pingMs, downAfterMs);
   const restart = fault.kind === 'restart';
-  const detectionStep = isSilentFault(fault)
-    ? predictionStep(
-        downAfterMs,
-        downAfterMs + ping + timerMs,
-        `its silence begins with the next PING, within ${formatSecondsRange(ping)}, and is called down after ${down}`,
-      )
-    : predictionStep(
-        restart ? 0 : downAfterMs,
-        downAfterMs + timerMs,
-        `its connections break at once, and after ${down} without an answer it is called down`,
-      );
+  const silent = `the next PING, within ${formatSecondsRange(ping)}, gets no answer, and the master is marked down ${down} later`;
+  const closed = `connections to the master close at once, and it is marked down after ${down} without an answer`;
+  const tie = `a tied vote is rare and adds ${formatSecondsRange(2 * failoverTimeoutMs)}`;
   return predictionOf([
-    ...(restart ? [predictionStep(0, 0, 'back before that, it stays master')] : []),
-    detectionStep,
-    predictionStep(
-      0,
-      sentinelQueryIntervalMs,
-      'up to 1 s until the Sentinels have agreed, for they ask each other once a second',
-    ),
-    predictionStep(
-      0,
-      1000,
-      `up to 1 s to vote and promote (a tied vote, which is rare, costs ${formatSecondsRange(2 * failoverTimeoutMs)})`,
-    ),
+    ...(restart ? [predictionStep(0, 0, 'the master keeps its role if it restarts before it is marked down')] : []),
+    isSilentFault(fault)
+      ? predictionStep(downAfterMs, downAfterMs + ping + timerMs, silent)
+      : predictionStep(restart ? 0 : downAfterMs, downAfterMs + timerMs, closed),
+    predictionStep(0, sentinelQueryIntervalMs, 'the Sentinels query each other once a second and agree within 1 s'),
+    predictionStep(0, 1000, `the vote and the promotion take up to 1 s (${tie})`),
   ]);
 }
 
@@ -99,9 +80,9 @@ function canElect({ broken, seen: { report } }: PredictionInput): boolean {
 
 function noDowntimeReason({ broken }: PredictionInput): string {
   if (broken.some(({ system, fault }) => system === 'sentinel' && makesUnavailable(fault))) {
-    return 'the Sentinels only watch: the master does not miss one of them';
+    return 'Sentinels only monitor, so losing one does not affect writes';
   }
   return broken.some(({ system }) => system === 'redis')
-    ? 'replication is asynchronous: the master waits for no replica'
-    : 'nothing of Redis is broken';
+    ? 'replication is asynchronous, so the master does not wait for replicas'
+    : 'the drill does not affect Redis';
 }

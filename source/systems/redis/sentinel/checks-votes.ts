@@ -1,18 +1,17 @@
-import { list } from '../../../base/format.ts';
+import { list, plural } from '../../../base/format.ts';
 import { majorityOf } from '../../../base/tolerance.ts';
 import type { Check, CheckProblem } from '../../kit/check.ts';
 import type { SentinelFacts } from './examined.ts';
 
 const docs = 'https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/';
 
-/** Doctor checks for the Sentinels' quorum and voting configuration. */
 export const sentinelVoteChecks: readonly Check[] = [
   {
     id: 'sentinel.few',
     area: 'sentinel',
     what: 'there are at least three Sentinels',
-    why: 'A failover needs the votes of a majority: of two Sentinels none may be lost, and one alone sees no more than itself.',
-    mend: 'Run three Sentinels, each on a machine of its own where there are several.',
+    why: 'A failover requires a majority of votes: two Sentinels cannot lose either one, and a single Sentinel has no other to confirm a failure.',
+    mend: 'Run three Sentinels, on separate machines if possible.',
     source: `${docs} (fundamental things to know before deploying)`,
     find: ({ sentinel }) => findTooFewSentinels(sentinel),
   },
@@ -20,8 +19,8 @@ export const sentinelVoteChecks: readonly Check[] = [
     id: 'sentinel.even-voters',
     area: 'sentinel',
     what: 'the number of voters is odd',
-    why: 'One Sentinel more than an odd number survives no more losses, but needs one more to agree.',
-    mend: 'Add a Sentinel or take one away; then SENTINEL RESET NAME on all, so that they forget the one that is gone.',
+    why: 'An even number of Sentinels tolerates no more failures than one Sentinel fewer, but requires a larger majority.',
+    mend: 'Add or remove a Sentinel. After a removal, run SENTINEL RESET NAME on the others so that they stop counting it.',
     source: `${docs} (Sentinel quorum)`,
     find: ({ sentinel }) => findEvenVoterCount(sentinel),
   },
@@ -29,8 +28,8 @@ export const sentinelVoteChecks: readonly Check[] = [
     id: 'sentinel.quorum',
     area: 'sentinel',
     what: 'the quorum is a majority',
-    why: 'Below it few Sentinels start failovers that the others must stop; above it losing a few stops every failover.',
-    mend: 'SENTINEL SET NAME quorum NUMBER on every Sentinel, with a number that is more than half of them.',
+    why: 'With a lower quorum, a minority of Sentinels can trigger a failover; with a higher one, losing a minority prevents all failovers.',
+    mend: 'Run SENTINEL SET NAME quorum NUMBER on every Sentinel, where NUMBER is a majority of the Sentinels.',
     source: `${docs} (Sentinel quorum)`,
     find: ({ sentinel }) => findBadQuorums(sentinel),
   },
@@ -38,17 +37,17 @@ export const sentinelVoteChecks: readonly Check[] = [
     id: 'sentinel.voters-differ',
     area: 'sentinel',
     what: 'the Sentinels know the same voters',
-    why: 'Who still counts a Sentinel that is long gone needs more votes than there are; who misses one elects beside it.',
-    mend: 'SENTINEL RESET NAME on every Sentinel, one after the other, 30 s apart, while the master is up.',
+    why: 'A Sentinel that still counts a removed peer may never get enough votes; one that is missing a peer can fail over without a true majority.',
+    mend: 'Run SENTINEL RESET NAME on each Sentinel in turn, 30 s apart, while the master is up.',
     source: `${docs} (adding or removing Sentinels); gitlab.com/gitlab-com/gl-infra/observability/team/-/issues/1385`,
-    find: ({ sentinel }) => findDifferingSetting(sentinel, 'voters', 'voters'),
+    find: ({ sentinel }) => findDifferingSetting(sentinel, 'voters', 'the number of voters'),
   },
   {
     id: 'sentinel.settings-differ',
     area: 'sentinel',
-    what: 'the Sentinels are set alike',
-    why: 'SENTINEL SET changes one of them: the others then decide by other rules.',
-    mend: 'Give every Sentinel the same SENTINEL SET.',
+    what: 'all Sentinels have the same settings',
+    why: 'SENTINEL SET changes only one Sentinel, so the others then decide by different rules.',
+    mend: 'Run the same SENTINEL SET command on every Sentinel.',
     source: `${docs} (reconfiguring Sentinel at runtime)`,
     find: ({ sentinel }) => [
       ...findDifferingSetting(sentinel, 'quorum', 'quorum'),
@@ -73,7 +72,7 @@ function findTooFewSentinels(sentinel: readonly SentinelFacts[]): readonly Check
   return byMaster(sentinel).flatMap(([name, views]) => {
     const voters = maxVoters(views);
     if (voters >= 3) return [];
-    const text = voters === 1 ? `one Sentinel alone watches ${name}` : `only ${voters} Sentinels watch ${name}`;
+    const text = voters === 1 ? `only one Sentinel monitors ${name}` : `only ${voters} Sentinels monitor ${name}`;
     return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS: num-other-sentinels' }];
   });
 }
@@ -83,7 +82,7 @@ function findEvenVoterCount(sentinel: readonly SentinelFacts[]): readonly CheckP
     const voters = maxVoters(views);
     // Two Sentinels are already reported as too few.
     if (voters % 2 === 1 || voters < 4) return [];
-    const text = `${voters} Sentinels vote on ${name}: ${voters / 2 - 1} may be lost, as with ${voters - 1}`;
+    const text = `${name} has ${voters} Sentinels and can lose ${voters / 2 - 1}, the same as with ${voters - 1}`;
     return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS: num-other-sentinels' }];
   });
 }
@@ -93,26 +92,19 @@ function findBadQuorums(sentinel: readonly SentinelFacts[]): readonly CheckProbl
     const voters = maxVoters(views);
     const majority = majorityOf(voters);
     const nonMajority = views.filter(({ quorum }) => quorum !== majority);
-    return Object.entries(Object.groupBy(nonMajority, ({ quorum }) => quorum)).map(
-      ([text, group = []]): CheckProblem => {
-        const quorum = Number(text);
-        const sentinelNames =
-          group.length === views.length ? 'every Sentinel' : list(group.map(({ member }) => member));
-        return {
-          level: quorum > voters ? 'bad' : 'warning',
-          subject: null,
-          text: `quorum ${quorum} for ${name} on ${sentinelNames}, of ${voters} voters: ${describeQuorumRisk(quorum, voters, majority)}`,
-          how: 'SENTINEL MASTERS: quorum',
-        };
-      },
-    );
+    const groups = [...Map.groupBy(nonMajority, ({ quorum }) => quorum)].toSorted(([a], [b]) => a - b);
+    return groups.map(([quorum, group]): CheckProblem => {
+      const where = group.length === views.length ? 'every Sentinel' : list(group.map(({ member }) => member));
+      const text = `the quorum for ${name} is ${quorum} of ${voters} on ${where}: ${describeQuorumRisk(quorum, voters, majority)}`;
+      return { level: quorum > voters ? 'bad' : 'warning', subject: null, text, how: 'SENTINEL MASTERS: quorum' };
+    });
   });
 }
 
 function describeQuorumRisk(quorum: number, voters: number, majority: number): string {
-  if (quorum > voters) return 'the master is never found down, and never replaced';
+  if (quorum > voters) return 'the quorum can never be reached, so no failover is possible';
   if (quorum < majority) return `a majority is ${majority}`;
-  return quorum === voters ? 'losing one stops every failover' : `losing ${voters - quorum + 1} stops every failover`;
+  return `losing ${plural(voters - quorum + 1, 'Sentinel')} prevents all failovers`;
 }
 
 function findDifferingSetting(
@@ -124,6 +116,6 @@ function findDifferingSetting(
     if (new Set(views.map((view) => view[field])).size < 2) return [];
     const each = views.map((view) => `${view[field]} on ${view.member}`);
     const text = `${settingName} for ${name} is ${list(each)}`;
-    return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS, at each of them' }];
+    return [{ level: 'warning' as const, subject: null, text, how: 'SENTINEL MASTERS on each Sentinel' }];
   });
 }

@@ -15,13 +15,12 @@ const longDownAfterMs = 60_000;
 /** The election, the promotion and each replica's reconfiguration all use part of failover-timeout (redis src/sentinel.c). */
 const minFailoverTimeoutFactor = 3;
 
-/** Doctor checks for the Sentinels' configuration and for their view of the cluster. */
 export const sentinelChecks: readonly Check[] = [
   {
     id: 'sentinel.host-names',
     area: 'sentinel',
-    what: 'Sentinels know the master by its address',
-    why: 'The name of a container that is dead resolves no more: Sentinel then neither fails over nor starts again.',
+    what: 'Sentinels monitor the master by IP address',
+    why: 'The host name of a stopped container no longer resolves, and Sentinel can then neither fail over nor restart.',
     mend: 'Give the nodes static addresses, and monitor those: sentinel monitor NAME ADDRESS PORT QUORUM.',
     source: 'https://github.com/redis/redis/issues/12753; https://github.com/bitnami/containers/issues/53232',
     find: ({ sentinel }) => sentinel.flatMap(findHostnameUse),
@@ -30,17 +29,17 @@ export const sentinelChecks: readonly Check[] = [
     id: 'sentinel.config-lost',
     area: 'sentinel',
     what: "a Sentinel's configuration outlives its container",
-    why: 'It holds who is master now: made anew, the Sentinel follows the master of the first day.',
-    mend: 'Keep it on a volume: mount one on its folder, and copy the first configuration there only where none is.',
-    source: `${docs} (Sentinel and Docker; configuration file is mandatory); tried`,
+    why: 'The file records the current master. Without it, a recreated Sentinel monitors the originally configured master again.',
+    mend: 'Mount a volume on the directory of the file, and copy the initial configuration there only if the file does not exist.',
+    source: `${docs} (Sentinel and Docker; configuration file is mandatory); verified by experiment`,
     find: ({ sentinel }) => sentinel.flatMap(findEphemeralConfig),
   },
   {
     id: 'sentinel.config-file-mount',
     area: 'sentinel',
     what: 'a Sentinel can rewrite its configuration',
-    why: 'It rewrites the file by renaming another over it, which a mounted file does not allow: what it learns is lost.',
-    mend: 'Mount the folder instead of the file.',
+    why: 'Sentinel saves its state by renaming a new file over the old one. That fails if the file itself is mounted, so the state is lost.',
+    mend: 'Mount the directory instead of the file.',
     source: 'https://github.com/redis/docker-library-redis/issues/287',
     find: ({ sentinel }) => sentinel.flatMap(findSingleFileMount),
   },
@@ -48,44 +47,44 @@ export const sentinelChecks: readonly Check[] = [
     id: 'sentinel.auth-pass',
     area: 'sentinel',
     what: 'Sentinels have the password of the master',
-    why: 'Without it every answer of the master is a refusal: it is taken for dead, and nothing can be promoted.',
-    mend: 'SENTINEL SET NAME auth-pass …, on every Sentinel, read from a file or by stdin.',
+    why: 'Without the password, the nodes reject every Sentinel command: the master is marked down, and no replica can be promoted.',
+    mend: 'Run SENTINEL SET NAME auth-pass … on every Sentinel, passing the password from a file or stdin.',
     source: `${docs} (configuring Sentinel instances with authentication)`,
-    find: (facts) => findMissingAuthPass(facts),
+    find: findMissingAuthPass,
   },
   {
     id: 'sentinel.timings',
     area: 'sentinel',
-    what: 'the timings fit each other',
-    why: 'Too short a patience fails over for every hiccup, too long a one leaves the stack down; a failover needs time for its steps.',
-    mend: 'SENTINEL SET NAME down-after-milliseconds 5000 failover-timeout 60000, or the like, on every Sentinel.',
+    what: 'the Sentinel timeouts are reasonable',
+    why: 'A short down-after-milliseconds turns brief stalls into failovers, a long one prolongs downtime, and a short failover-timeout aborts failovers.',
+    mend: 'On every Sentinel, set values such as: SENTINEL SET NAME down-after-milliseconds 5000 failover-timeout 60000.',
     source: `${docs} (other Sentinel options); redis src/sentinel.c`,
     find: ({ sentinel }) => findBadTimings(sentinel),
   },
   {
     id: 'sentinel.tilt',
     area: 'sentinel',
-    what: 'no Sentinel is in TILT',
-    why: 'After its clock jumped or it was held up, a Sentinel only watches for 30 s: no failover meanwhile.',
-    mend: 'Wait 30 s. When it comes back: the machine sleeps, is overloaded, or has its clock set.',
+    what: 'no Sentinel is in TILT mode',
+    why: 'After a clock jump or a stall, a Sentinel keeps monitoring but does not fail over for 30 s.',
+    mend: 'Wait 30 s. If TILT recurs, check whether the machine is suspended, overloaded or having its clock adjusted.',
     source: `${docs} (TILT mode)`,
-    find: (facts) => tilted(facts),
+    find: findTiltedSentinels,
   },
   {
     id: 'sentinel.masters-differ',
     area: 'sentinel',
-    what: 'all Sentinels name one master',
-    why: 'Applications that ask different Sentinels write to different nodes, and one side of it is lost.',
-    mend: 'SENTINEL RESET NAME at the one that is wrong; if it stays so, SENTINEL REMOVE and MONITOR with the right address.',
+    what: 'all Sentinels report the same master',
+    why: 'Applications that query different Sentinels write to different nodes (split brain), and the writes to one node are lost.',
+    mend: 'Run SENTINEL RESET NAME on the Sentinel that is wrong. If that does not help, run SENTINEL REMOVE and then SENTINEL MONITOR with the correct address.',
     source: docs,
-    find: (facts) => findMasterDisagreement(facts),
+    find: findMasterDisagreement,
   },
   {
     id: 'sentinel.stale',
     area: 'sentinel',
-    what: 'everybody whom the Sentinels know is there',
-    why: 'Sentinels never forget: who is gone still counts as a voter, and may be waited for in a failover.',
-    mend: 'Start it again, or SENTINEL RESET NAME on every Sentinel, one after the other, while the master is up.',
+    what: 'every replica and Sentinel known to the Sentinels is reachable',
+    why: 'Sentinels never forget a peer: a removed Sentinel still counts as a voter, and a removed replica can delay a failover.',
+    mend: 'Start the missing member again, or run SENTINEL RESET NAME on each Sentinel in turn while the master is up.',
     source: `${docs} (removing the old master or unreachable replicas)`,
     find: ({ sentinel }) => findStalePeers(sentinel),
   },
@@ -99,93 +98,73 @@ function findHostnameUse(sentinel: SentinelFacts): readonly CheckProblem[] {
     return named.map(({ name, host }) => ({
       level: 'bad',
       subject: member,
-      text: `it knows the master of ${name} as ${host}`,
-      how: `SENTINEL MASTER ${name} at ${member} says ip ${host}`,
+      text: `the Sentinel monitors ${name} by the host name ${host}`,
+      how: `SENTINEL MASTER ${name} on ${member} returns ip ${host}`,
     }));
   }
   if (announceHostnames !== true && resolveHostnames !== true) return [];
   const setting = announceHostnames === true ? 'announce-hostnames' : 'resolve-hostnames';
-  const text =
-    announceHostnames === true ? 'it tells others names instead of addresses' : 'it takes names for addresses';
-  return [{ level: 'warning', subject: member, text, how: `SENTINEL CONFIG GET ${setting} says yes` }];
+  const text = `the Sentinel ${announceHostnames === true ? 'announces' : 'accepts'} host names instead of IP addresses`;
+  return [{ level: 'warning', subject: member, text, how: `SENTINEL CONFIG GET ${setting} returns yes` }];
 }
 
-function findEphemeralConfig({
-  member,
-  configFile,
-  configKept,
-  configMountedAlone,
-}: SentinelFacts): readonly CheckProblem[] {
+function findEphemeralConfig({ member, configFile, configKept, configMountedAlone }: SentinelFacts): CheckProblem[] {
   if (configKept !== false || configMountedAlone) return [];
-  const text = `its configuration, ${configFile}, goes with its container`;
+  const text = `the configuration file ${configFile} is lost when the container is recreated`;
   return [{ level: 'bad', subject: member, text, how: 'INFO server: config_file, and the mounts of its container' }];
 }
 
 function findSingleFileMount({ member, configFile, configMountedAlone }: SentinelFacts): readonly CheckProblem[] {
   if (!configMountedAlone) return [];
-  const text = `its ${configFile} is mounted by itself, so no other can be renamed over it`;
+  const text = `${configFile} is mounted as a single file, so the Sentinel cannot replace it`;
   return [{ level: 'bad', subject: member, text, how: 'INFO server: config_file, and the mounts of its container' }];
 }
 
 function findMissingAuthPass({ redis, sentinel, seen }: DoctorFacts): readonly CheckProblem[] {
-  const wantsPassword = (host: string): boolean => {
+  const requiresPassword = (host: string): boolean => {
     const master = memberAt(seen?.snapshot.redis ?? [], host)?.name;
     return redis.some(({ member, requirepassSet }) => member === master && requirepassSet);
   };
   return sentinel.flatMap(({ member, monitors, configFile }) =>
     monitors
-      .filter(({ authPassSet, host }) => authPassSet === false && wantsPassword(host))
+      .filter(({ authPassSet, host }) => authPassSet === false && requiresPassword(host))
       .map(({ name }) => ({
         level: 'bad' as const,
         subject: member,
-        text: `it has no auth-pass for ${name}, which wants a password`,
+        text: `auth-pass is not set for ${name}, which requires a password`,
         how: `no "sentinel auth-pass ${name}" in ${configFile}`,
       })),
   );
 }
 
 function findBadTimings(sentinel: readonly SentinelFacts[]): readonly CheckProblem[] {
-  const byMessage = new Map<string, { readonly text: string; readonly members: string[] }>();
-  for (const { member, monitors } of sentinel) {
-    for (const text of monitors.flatMap(timingProblemsOf)) {
-      const known = byMessage.get(text) ?? { text, members: [] };
-      byMessage.set(text, { text, members: [...known.members, member] });
-    }
-  }
-  return [...byMessage.values()].map(({ text, members }) => ({
+  const found = sentinel.flatMap(({ member, monitors }) =>
+    monitors.flatMap(timingProblemsOf).map((text) => ({ member, text })),
+  );
+  return [...Map.groupBy(found, ({ text }) => text)].map(([text, group]) => ({
     level: 'warning',
     subject: null,
-    text: `${text} (${list(members)})`,
+    text: `${text} (${list(group.map(({ member }) => member))})`,
     how: 'SENTINEL MASTERS: down-after-milliseconds, failover-timeout',
   }));
 }
 
-function timingProblemsOf({
-  name,
-  downAfterMs,
-  failoverTimeoutMs,
-}: SentinelFacts['monitors'][number]): readonly string[] {
+function timingProblemsOf({ name, downAfterMs, failoverTimeoutMs }: SentinelFacts['monitors'][number]): string[] {
   const after = `down-after-milliseconds of ${name} is ${duration(downAfterMs)}`;
-  const range =
-    downAfterMs < shortDownAfterMs
-      ? [`${after}: a pause of that length is a failover`]
-      : downAfterMs > longDownAfterMs
-        ? [`${after}: so long nobody notices that the master is dead`]
-        : [];
-  const timeout = `failover-timeout of ${name}, ${duration(failoverTimeoutMs)}, is less than ${minFailoverTimeoutFactor} times`;
-  const short = failoverTimeoutMs < minFailoverTimeoutFactor * downAfterMs;
-  return [...range, ...(short ? [`${timeout} its down-after-milliseconds, ${duration(downAfterMs)}`] : [])];
+  const timeout = `failover-timeout of ${name} is ${duration(failoverTimeoutMs)}, less than ${minFailoverTimeoutFactor} times`;
+  const isTimeoutShort = failoverTimeoutMs < minFailoverTimeoutFactor * downAfterMs;
+  return [
+    ...(downAfterMs < shortDownAfterMs ? [`${after}: even a stall that short triggers a failover`] : []),
+    ...(downAfterMs > longDownAfterMs ? [`${after}: a failed master goes undetected for that long`] : []),
+    ...(isTimeoutShort ? [`${timeout} the down-after-milliseconds of ${duration(downAfterMs)}`] : []),
+  ];
 }
 
-function tilted(facts: DoctorFacts): readonly CheckProblem[] {
+function findTiltedSentinels(facts: DoctorFacts): readonly CheckProblem[] {
+  const text = 'the Sentinel is in TILT mode and does not take part in failovers';
   return probeResultsOf(facts, 'sentinel')
     .filter(({ claim }) => claim.tilt)
-    .map(({ member }) => ({
-      level: 'warning',
-      subject: member,
-      text: 'it is in TILT: it takes no part in a failover',
-      how: 'INFO sentinel: sentinel_tilt',
-    }));
+    .map(({ member }) => ({ level: 'warning', subject: member, text, how: 'INFO sentinel: sentinel_tilt' }));
 }
 
 function findMasterDisagreement(facts: DoctorFacts): readonly CheckProblem[] {
@@ -198,9 +177,9 @@ function findMasterDisagreement(facts: DoctorFacts): readonly CheckProblem[] {
     const common = mostFrequent(of.map(({ master }) => master))?.value;
     const others = of.filter(({ master }) => master !== common);
     if (others.length === 0) return [];
-    const each = others.map(({ member, master }) => `${member} says ${master}`);
-    const text = `the Sentinels disagree about the master of ${name}: ${list(each)}, the others ${common}`;
-    return [{ level: 'bad' as const, subject: null, text, how: 'SENTINEL MASTERS, at each of them' }];
+    const each = others.map(({ member, master }) => `${member} reports ${master}`);
+    const text = `the Sentinels disagree about the master of ${name}: ${list(each)}, the others report ${common}`;
+    return [{ level: 'bad' as const, subject: null, text, how: 'SENTINEL MASTERS on each Sentinel' }];
   });
 }
 
@@ -215,7 +194,7 @@ function findStalePeers(sentinel: readonly SentinelFacts[]): readonly CheckProbl
     const kind = first?.kind === 'sentinel' ? 'Sentinel' : 'replica';
     const longest = Math.max(...group.map(({ ms }) => ms));
     const known = list(group.map(({ member }) => member));
-    const text = `a ${kind} of ${first?.name}, silent for ${duration(longest)}, but not forgotten by ${known}`;
+    const text = `this ${kind} of ${first?.name} has been down for ${duration(longest)} but is still listed by ${known}`;
     const how = 'SENTINEL REPLICAS, SENTINEL SENTINELS: s-down-time';
     return { level: 'warning', subject: first?.address ?? null, text, how };
   });

@@ -7,5 +7,5 @@ import type { SentinelFacts } from './examined.ts';
 export const examination: Examination<SentinelFacts> = {
   checks: [...sentinelChecks, ...sentinelVoteChecks],
   read: (examined, { unread }) =>
-    unread.attempt(`The settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, unread)),
+    unread.attempt(`Settings of ${examined.access.member.name}`, () => readSentinelFacts(examined, unread)),
 };

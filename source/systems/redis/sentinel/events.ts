@@ -2,12 +2,18 @@ import { memberAt } from '../../../base/members.ts';
 import type { PushNotification } from '../../../base/push.ts';
 import type { Member } from '../../../base/topology.ts';
 import type { SentinelMaster } from '../../../base/usage.ts';
-import { disagreementOf, newMasterFacts } from './facts.ts';
+import { createDifference } from '../../kit/changes.ts';
+import {
+  disagreementOf,
+  downFlagEvent,
+  masterAgreementEvent,
+  newMasterEvent,
+  type SentinelDownFlag,
+  tiltEvent,
+} from './facts.ts';
 import { masterEventTexts, splitSentinelMessage } from './messages.ts';
 
 export type SentinelEvent = NonNullable<PushNotification['event']>;
-type Flag = 'sdown' | 'odown';
-const signs: Readonly<Record<Flag, string>> = { sdown: 's_down', odown: 'o_down' };
 
 /** The Sentinels' combined view of one monitored master. */
 type MasterGroup = {
@@ -26,10 +32,10 @@ type MasterGroup = {
 export function createSentinelEventReader(redis: () => readonly Member[]) {
   /** Keyed by the master's name in Sentinel. */
   const groups = new Map<string, MasterGroup>();
-  const flagged: Readonly<Record<Flag, Map<string, Set<string>>>> = { sdown: new Map(), odown: new Map() };
+  const flagged = { sdown: new Map<string, Set<string>>(), odown: new Map<string, Set<string>>() };
   /** Topics of the s_down and o_down flags that were last reported as set. */
   const reportedFlags = new Set<string>();
-  const topicOf = (flag: Flag, master: string) => `sentinel.${flag}.${master}`;
+  const topicOf = (flag: SentinelDownFlag, master: string) => `sentinel.${flag}.${master}`;
 
   function groupOf(name: string): MasterGroup {
     const group = groups.get(name) ?? { views: new Map(), epochs: new Map(), agreed: null, split: null };
@@ -38,17 +44,17 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
   }
 
   const memberNameAt = (address: string): string | null => memberAt(redis(), address)?.name ?? null;
-  const makeEvent = (by: string | null, level: SentinelEvent['level'], text: string, subject: string | null) =>
-    ({ source: 'sentinel', by, level, text, subject }) as const;
+  const eventFrom = (by: string, ...parts: Parameters<typeof createDifference>) => ({
+    ...createDifference(...parts),
+    by,
+  });
 
   /** Returns an event if the Sentinels started or stopped disagreeing, or now disagree differently. */
   function agreementEvents(group: MasterGroup, by: string): readonly SentinelEvent[] {
     const now = disagreementOf([...group.views]);
     if (now === group.split) return [];
     group.split = now;
-    const text = now ?? `Sentinels agree on ${group.agreed}`;
-    const event = makeEvent(by, now === null ? 'good' : 'warning', text, null);
-    return [{ ...event, fact: { topic: 'sentinel.agreement', value: now } }];
+    return [{ ...masterAgreementEvent(now, group.agreed), by }];
   }
 
   function becomesMaster(group: MasterGroup, by: string, from: string | null, to: string): SentinelEvent {
@@ -59,13 +65,7 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
       flagged[flag].delete(to);
       reportedFlags.delete(topicOf(flag, to));
     }
-    return {
-      ...makeEvent(by, 'info', `${to} is master${from === null ? '' : ` (was ${from})`}`, to),
-      source: 'redis',
-      mark: 'elected',
-      fact: { topic: 'redis.master', value: to },
-      implies: newMasterFacts(to),
-    };
+    return { ...newMasterEvent(to, from), by, mark: 'elected' };
   }
 
   function switched(group: MasterGroup, by: string, from: string, to: string): readonly SentinelEvent[] {
@@ -78,17 +78,16 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
   }
 
   /** Returns an event when the first Sentinel flags a master as down and when the last one clears the flag. */
-  function flagEvents(by: string, flag: Flag, master: string): readonly SentinelEvent[] {
+  function flagEvents(by: string, flag: SentinelDownFlag, master: string): readonly SentinelEvent[] {
     const topic = topicOf(flag, master);
     const set = (flagged[flag].get(master)?.size ?? 0) > 0;
     if (set === reportedFlags.has(topic)) return [];
     if (set) reportedFlags.add(topic);
     else reportedFlags.delete(topic);
-    const event = makeEvent(by, set ? 'bad' : 'good', `${set ? '+' : '−'}${signs[flag]} ${master} · ${by}`, master);
-    return [{ ...event, fact: { topic, value: set ? 'yes' : 'no' }, ...(set ? { mark: 'detected' as const } : {}) }];
+    return [{ ...downFlagEvent(flag, set, master, [by]), ...(set ? { mark: 'detected' as const } : {}) }];
   }
 
-  function setFlag(by: string, flag: Flag, set: boolean, master: string): void {
+  function setFlag(by: string, flag: SentinelDownFlag, set: boolean, master: string): void {
     const reporters = flagged[flag].get(master) ?? new Set<string>();
     if (set) reporters.add(by);
     else reporters.delete(by);
@@ -107,34 +106,28 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
 
   return {
     read(by: string, channel: string, message: string): readonly SentinelEvent[] {
-      const {
-        words: [first = ''],
-        address,
-        from,
-      } = splitSentinelMessage({ channel, message });
+      const { words, address, from } = splitSentinelMessage({ channel, message });
+      const [first = ''] = words;
       const subject = memberNameAt(address);
       if (channel === '+switch-master') {
         return subject === null ? [] : switched(groupOf(first), by, memberNameAt(from) ?? from, subject);
       }
-      if (channel === '+tilt' || channel === '-tilt') {
-        const on = channel === '+tilt';
-        const event = makeEvent(by, on ? 'bad' : 'good', `${by} ${on ? 'is in TILT' : 'has left TILT'}`, by);
-        return [{ ...event, fact: { topic: `sentinel.tilt.${by}`, value: on ? 'yes' : 'no' } }];
-      }
+      if (channel === '+tilt' || channel === '-tilt') return [{ ...tiltEvent(by, channel === '+tilt'), by }];
       if (subject === null) return [];
       if (first === 'slave' && channel === '+promoted-slave') {
-        return [{ ...makeEvent(by, 'info', `${subject} is promoted`, subject), mark: 'elected' }];
+        const text = `${subject} promoted to master`;
+        return [{ ...eventFrom(by, 'sentinel.replica-promoted', 'info', text, subject), mark: 'elected' }];
       }
       if (first !== 'master') return [];
-      const flag = /^[+-](sdown|odown)$/.exec(channel)?.[1] as Flag | undefined;
+      const flag = /^[+-](sdown|odown)$/.exec(channel)?.[1] as SentinelDownFlag | undefined;
       if (flag !== undefined) {
         setFlag(by, flag, channel.startsWith('+'), subject);
         return flagEvents(by, flag, subject);
       }
       if (channel === '+elected-leader')
-        return [makeEvent(by, 'info', `${by} leads the failover of ${subject}`, subject)];
+        return [eventFrom(by, 'sentinel.failover-started', 'info', `${by} is failing over ${subject}`, subject)];
       const abortText = channel.startsWith('-failover-abort') ? masterEventTexts[channel]?.(subject) : undefined;
-      return abortText === undefined ? [] : [makeEvent(by, 'warning', abortText, subject)];
+      return abortText === undefined ? [] : [eventFrom(by, 'sentinel.failover-aborted', 'warning', abortText, subject)];
     },
     /** Records a Sentinel's state on the first subscription, without emitting events. */
     seed(by: string, masters: readonly SentinelMaster[]): void {
@@ -161,15 +154,14 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
      * stayed subscribed throughout, so no event can have been missed.
      */
     compare(by: string, masters: readonly SentinelMaster[], covered: boolean): readonly SentinelEvent[] {
-      const again = `${by} is listened to again`;
       const missed: string[] = [];
-      let watches = false;
+      let monitorsStack = false;
       const events = masters.flatMap((found) => {
         const group = groupOf(found.name);
         const [known, before] = [group.agreed, group.epochs.get(by)];
         const master = recordView(by, found);
         if (master === null) return [];
-        watches = true;
+        monitorsStack = true;
         const currentEvents = () => [
           ...flagEvents(by, 'sdown', master),
           ...flagEvents(by, 'odown', master),
@@ -177,17 +169,18 @@ export function createSentinelEventReader(redis: () => readonly Member[]) {
         ];
         if (covered) return currentEvents();
         if (master !== known) {
-          missed.push(`meanwhile ${master} became master`);
+          missed.push(`${master} became master in the meantime`);
           return [becomesMaster(group, by, known, master), ...agreementEvents(group, by)];
         }
         if (before !== undefined && found.configEpoch > before) {
-          missed.push(`failovers may be missing: epoch ${before} → ${found.configEpoch}`);
+          missed.push(`failovers may have been missed: epoch ${before} → ${found.configEpoch}`);
         }
         return currentEvents();
       });
-      if (!watches) return [makeEvent(null, 'warning', `${again}; it knows no master here`, by)];
+      if (!monitorsStack) missed.push('it monitors no master in this stack');
+      const text = `reconnected to ${by}; ${missed.join(', ') || 'no events were missed'}`;
       const level = missed.length === 0 ? 'info' : 'warning';
-      return [...events, makeEvent(null, level, `${again}; ${missed.join(', ') || 'nothing was missed'}`, by)];
+      return [...events, { ...createDifference('sentinel.reconnected', level, text, by), by: null }];
     },
   };
 }

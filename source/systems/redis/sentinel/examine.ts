@@ -1,6 +1,6 @@
 import type { ContainerDetails } from '../../../engine/types.ts';
 import { nullOnFailure } from '../../kit/deadline.ts';
-import { type Fields, fieldsOf, listOf, numberOf, textOf } from '../../kit/fields.ts';
+import { type Fields, listOf, numberOf, textOf } from '../../kit/fields.ts';
 import { doctorQueryTimeoutMs, type ReadFailures } from '../../kit/read-failures.ts';
 import type { ExaminedMember } from '../../system.ts';
 import { parseInfo } from '../ask/client.ts';
@@ -11,10 +11,8 @@ import { fieldsOfReply } from './probe.ts';
 type Monitored = SentinelFacts['monitors'][number];
 
 /** Reads a Sentinel's settings, and its config file, which is the only place that shows auth-pass. @throws StackError */
-export async function readSentinelFacts(
-  { access, details, engine }: ExaminedMember,
-  unread: ReadFailures,
-): Promise<SentinelFacts> {
+export async function readSentinelFacts(examined: ExaminedMember, unread: ReadFailures): Promise<SentinelFacts> {
+  const { access, details, engine } = examined;
   const { name } = access.member;
   const session = openRedisSession(access, doctorQueryTimeoutMs);
   try {
@@ -24,7 +22,7 @@ export async function readSentinelFacts(
       readHostnames(session),
       configFile === null || details === null
         ? null
-        : unread.attempt(`The configuration file of ${name}`, () => engine.readFile(details.container.id, configFile)),
+        : unread.attempt(`Configuration file of ${name}`, () => engine.readFile(details.container.id, configFile)),
       Promise.all(listOf(masters).map((reply) => readMonitored(session, fieldsOfReply(reply)))),
     ]);
     return {
@@ -40,18 +38,15 @@ export async function readSentinelFacts(
 }
 
 /** `SENTINEL CONFIG GET` needs Redis 6.2. The settings are queried by name, because `*` would also return passwords. */
-async function readHostnames(
-  session: RedisSession,
-): Promise<Pick<SentinelFacts, 'announceHostnames' | 'resolveHostnames'>> {
-  const commands = ['announce-hostnames', 'resolve-hostnames'].map(
-    (name) => ['sentinel', 'config', 'get', name] as const,
-  );
-  const answer = await nullOnFailure(session.ask(...commands), doctorQueryTimeoutMs);
-  const [announceHostnames, resolveHostnames] = commands.map(([, , , name], index) => {
-    const value = fieldsOf(fieldsOfReply(answer?.[index]))[name];
-    return typeof value === 'string' ? value === 'yes' : null;
-  });
-  return { announceHostnames: announceHostnames ?? null, resolveHostnames: resolveHostnames ?? null };
+async function readHostnames(session: RedisSession) {
+  const get = (name: string) => ['sentinel', 'config', 'get', name] as const;
+  const request = session.ask(get('announce-hostnames'), get('resolve-hostnames'));
+  const [announce, resolve] = (await nullOnFailure(request, doctorQueryTimeoutMs)) ?? [];
+  const isOn = (value: unknown) => (typeof value === 'string' ? value === 'yes' : null);
+  return {
+    announceHostnames: isOn(fieldsOfReply(announce)['announce-hostnames']),
+    resolveHostnames: isOn(fieldsOfReply(resolve)['resolve-hostnames']),
+  };
 }
 
 async function readMonitored(session: RedisSession, master: Fields): Promise<Omit<Monitored, 'authPassSet'>> {
@@ -84,10 +79,7 @@ function hasAuthPass(text: string | null, master: string): boolean | null {
 }
 
 /** Determines how the config file is stored, from the mount whose destination is the longest prefix of its path. */
-function configStorageOf(
-  file: string | null,
-  mounts: ContainerDetails['mounts'],
-): Pick<SentinelFacts, 'configKept' | 'configMountedAlone'> {
+function configStorageOf(file: string | null, mounts: ContainerDetails['mounts']) {
   if (file === null || mounts === undefined) return { configKept: null, configMountedAlone: false };
   const mount = mounts
     .filter(({ destination }) => file === destination || file.startsWith(`${destination.replace(/\/$/, '')}/`))

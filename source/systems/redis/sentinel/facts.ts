@@ -1,6 +1,11 @@
-import type { Fact } from '../../../base/events.ts';
 import { list } from '../../../base/format.ts';
 import { mostFrequent } from '../../../base/members.ts';
+import type { Difference } from '../../../stack/differences.ts';
+import { createDifference, fact } from '../../kit/changes.ts';
+
+export type SentinelDownFlag = 'sdown' | 'odown';
+
+export const tiltBlocker = 'a Sentinel is in TILT mode and cannot fail over: wait 30 s, or until its clock is stable';
 
 /** Describes which Sentinels name a different master than the rest. Returns null if they agree or there are no views. */
 export function disagreementOf(views: readonly (readonly [sentinel: string, master: string])[]): string | null {
@@ -19,6 +24,33 @@ export function disagreementOf(views: readonly (readonly [sentinel: string, mast
   return `${dissents.join(', ')}, ${rest} ${agreed}`;
 }
 
-/** The facts implied by a promotion: the new master is no longer flagged as s_down or o_down. */
-export const newMasterFacts = (master: string): readonly Fact[] =>
-  ['sdown', 'odown'].map((flag) => ({ topic: `sentinel.${flag}.${master}`, value: 'no' }));
+/** A promotion implies that the new master is no longer flagged as s_down or o_down. */
+export const newMasterEvent = (master: string, previous: string | null): Difference => ({
+  source: 'redis',
+  code: 'redis.leader-changed',
+  level: 'info',
+  subject: master,
+  text: `${master} is now master${previous === null ? '' : ` (was ${previous})`}`,
+  fact: { topic: 'redis.master', value: master },
+  implies: ['sdown', 'odown'].map((flag) => ({ topic: `sentinel.${flag}.${master}`, value: 'no' })),
+});
+
+export function downFlagEvent(flag: SentinelDownFlag, isSet: boolean, master: string, sentinels: readonly string[]) {
+  const text = `${master} ${isSet ? '' : 'no longer '}marked down (${flag[0]}_down) by ${list(sentinels)}`;
+  const event = createDifference(`sentinel.${flag}${isSet ? '' : '-cleared'}`, isSet ? 'bad' : 'good', text, master);
+  return { ...event, by: sentinels[0] ?? null, ...fact(`sentinel.${flag}.${master}`, isSet ? 'yes' : 'no') };
+}
+
+export const tiltEvent = (name: string, isTilted: boolean): Difference => ({
+  ...(isTilted
+    ? createDifference('sentinel.tilt-entered', 'bad', `${name} entered TILT mode`, name)
+    : createDifference('sentinel.tilt-exited', 'good', `${name} left TILT mode`, name)),
+  ...fact(`sentinel.tilt.${name}`, isTilted ? 'yes' : 'no'),
+});
+
+export const masterAgreementEvent = (disagreement: string | null, master: string | null): Difference => ({
+  ...(disagreement === null
+    ? createDifference('sentinel.leader-agreed', 'good', `Sentinels agree that ${master} is master`)
+    : createDifference('sentinel.leader-disagreement', 'warning', `Sentinels disagree on the master: ${disagreement}`)),
+  ...fact('sentinel.agreement', disagreement),
+});

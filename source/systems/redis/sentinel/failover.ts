@@ -1,29 +1,25 @@
 import { StackError } from '../../../base/errors.ts';
 import type { Access } from '../../../engine/types.ts';
-import { textOf } from '../../kit/fields.ts';
+import { listOf, textOf } from '../../kit/fields.ts';
 import { openRedisSession, type RedisSession } from '../ask/session.ts';
 
 const timeoutMs = 1_000;
+
+/** A null `masterName` selects the only master that the Sentinel monitors. */
+type FailoverOptions = { readonly access: readonly Access[]; readonly masterName: string | null };
 
 /**
  * Sends SENTINEL FAILOVER to the first Sentinel that answers; no quorum is needed. Resolves with a message once the
  * failover has begun. @throws StackError with the Sentinel's error, such as INPROG or NOGOODSLAVE
  */
-export async function failOverSentinel({
-  access,
-  masterName,
-}: {
-  readonly access: readonly Access[];
-  /** null selects the only master that the Sentinel monitors. */
-  readonly masterName: string | null;
-}): Promise<string> {
-  let last: unknown = new StackError('unreachable', 'no Sentinel is known');
+export async function failOverSentinel({ access, masterName }: FailoverOptions): Promise<string> {
+  let last: unknown = new StackError('unreachable.no-sentinel', 'no Sentinel found');
   for (const sentinel of access.filter(({ member }) => member.system === 'sentinel')) {
     const session = openRedisSession(sentinel, timeoutMs);
     try {
       const name = masterName ?? (await readSoleMasterName(session)); // also shows that it is reachable
       await session.ask(['sentinel', 'failover', name]);
-      return `${sentinel.member.name} fails ${name} over`;
+      return `${sentinel.member.name} started a failover of ${name}`;
     } catch (error) {
       // Try the next Sentinel only after a connection or authentication failure, not after a rejection.
       if (!(error instanceof StackError) || error.kind === 'rejected') throw error;
@@ -38,12 +34,11 @@ export async function failOverSentinel({
 /** Returns the name of the only master that a Sentinel monitors. @throws StackError if there are several or none */
 export async function readSoleMasterName(session: RedisSession): Promise<string> {
   const [masters] = await session.ask(['sentinel', 'masters']);
-  const names = (Array.isArray(masters) ? masters : []).map((fields: unknown) =>
-    textOf(Array.isArray(fields) ? fields[1] : null),
-  );
+  const names = listOf(masters).map((fields) => textOf(listOf(fields)[1]));
   const [name] = names;
   if (name === undefined || names.length > 1) {
-    throw new StackError('rejected', `${session.subject} watches ${names.length} masters: ${names.join(', ')}`);
+    const found = names.length === 0 ? 'none' : names.join(', ');
+    throw new StackError('rejected.ambiguous-master', `expected one master on ${session.subject}, found ${found}`);
   }
   return name;
 }

@@ -5,24 +5,19 @@ import type { ScaleDownRules } from '../../kit/actions/scale-down.ts';
 export const sentinelLeaving: ScaleDownRules = {
   /** Clients that find the master through Sentinel must be reconfigured when the Sentinels are removed. */
   effects(_seen, { leave, come, left }) {
-    if (leave && left === 0) return ['no Sentinel is left to ask for the master: clients go to Redis itself'];
-    return come ? ['Sentinels tell the master again, and replace it when it dies'] : [];
+    if (leave && left === 0) return ['no Sentinel remains: clients must connect to Redis directly'];
+    return come ? ['Sentinels direct clients to the master again and fail over automatically'] : [];
   },
   forget: {
     kind: 'sentinel-reset',
     step(names, gone, seen) {
       if (names.length === 0 || !(gone.has('redis') || gone.has('sentinel'))) return null;
       const literal = `SENTINEL RESET ${seen?.report.redis?.masterName ?? 'NAME'}`;
-      return {
-        kind: 'sentinel-reset',
-        names,
-        text: `${list(names)} forget who has left, one after the other`,
-        literal,
-      };
+      return { kind: 'sentinel-reset', names, text: `reset ${list(names)} to forget the removed members`, literal };
     },
     cures: (reasons) =>
-      reasons.every(({ system, text }) => system === 'sentinel' && !text.includes('has not heard of'))
-        ? 'SENTINEL RESET NAME, one after the other'
+      reasons.every(({ system, code }) => system === 'sentinel' && code !== 'sentinel.undiscovered-replica')
+        ? 'running SENTINEL RESET NAME on each Sentinel in turn'
         : null,
     run: async (means, options) => (await import('./reset.ts')).resetSentinels(means, options),
   },

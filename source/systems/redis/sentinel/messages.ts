@@ -31,7 +31,7 @@ export function interpretSentinelMessage(
   const { channel } = received;
   const { words, address, from } = splitSentinelMessage(received);
   const [kind = '', first = ''] = words;
-  const nameAt = (place: string) => memberAt(known.redis, place)?.name ?? place;
+  const nameAt = (location: string) => memberAt(known.redis, location)?.name ?? location;
   const subject = nameAt(address);
   const note = (text: string): SentinelMessageMeaning => ({ kind: 'note', text });
   /** The Sentinels may also monitor masters outside this stack; events about those are reduced to plain notes. */
@@ -39,79 +39,76 @@ export function interpretSentinelMessage(
     memberAt(known.redis, address) === null ? note(meaning.text) : meaning;
 
   if (channel === '+switch-master') {
-    return noteIfForeign({ kind: 'elected', text: `${subject} is master instead of ${nameAt(from)}`, leader: subject });
+    return noteIfForeign({ kind: 'elected', text: `${subject} is now master (was ${nameAt(from)})`, leader: subject });
   }
-  if (channel === '+new-epoch' || channel === '+vote-for-leader') {
-    if (channel === '+new-epoch') return null;
-    return note(`vote for ${known.sentinels.get(kind) ?? 'another Sentinel'} in epoch ${first}`);
+  if (channel === '+vote-for-leader') {
+    return note(`voted for ${known.sentinels.get(kind) ?? 'another Sentinel'} in epoch ${first}`);
   }
-  if (channel === '+tilt') return note('in TILT: its clock jumped, it does not act for 30 s');
-  if (channel === '-tilt') return note('out of TILT');
+  if (channel === '+tilt') return note('entered TILT mode after a clock jump: no failovers for 30 s');
+  if (channel === '-tilt') return note('left TILT mode');
 
   if (kind === 'master') {
-    if (channel === '+sdown') return noteIfForeign({ kind: 'detected', text: `${subject} does not answer` });
+    const votes = `${words.at(-1) ?? ''} votes`; // +odown ends in `#quorum 2/2`
+    if (channel === '+sdown') return noteIfForeign({ kind: 'detected', text: `${subject} is not responding` });
     if (channel === '+odown')
-      return noteIfForeign({ kind: 'detected', text: `agreed that ${subject} is down (${quorumOf(words)})` });
+      return noteIfForeign({ kind: 'detected', text: `Sentinels agree that ${subject} is down (${votes})` });
     const describe = masterEventTexts[channel];
     return describe === undefined ? null : note(describe(subject));
   }
   if (kind === 'slave') {
     if (channel === '+promoted-slave')
-      return noteIfForeign({ kind: 'elected', text: `${subject} is promoted`, leader: subject });
+      return noteIfForeign({ kind: 'elected', text: `${subject} promoted to master`, leader: subject });
     const describe = replicaEventTexts[channel];
     return describe === undefined ? null : note(describe(subject));
   }
   if (kind === 'sentinel') {
     const peer = known.sentinels.get(first) ?? 'another Sentinel';
-    if (channel === '+sdown') return note(`${peer} does not answer`);
-    if (channel === '-sdown') return note(`${peer} answers again`);
+    if (channel === '+sdown') return note(`${peer} is not responding`);
+    if (channel === '-sdown') return note(`${peer} is responding again`);
     if (channel === '+config-update-from') return note(`learned of the failover from ${peer}`);
   }
   return null;
 }
 
-/** Reads the vote count from a message that ends in `#quorum 2/2`. */
-const quorumOf = (words: readonly string[]): string => `${words.at(-1) ?? ''} votes`;
-
 type DescribeEvent = (subject: string) => string;
 
 export const masterEventTexts: Readonly<Record<string, DescribeEvent>> = {
-  '-sdown': (master) => `${master} answers again`,
-  '-odown': (master) => `no longer agreed that ${master} is down`,
-  '+try-failover': (master) => `failover of ${master} begins`,
-  '+elected-leader': (master) => `elected to fail ${master} over`,
-  '+failover-detected': () => 'a failover was seen that no Sentinel led',
-  '+failover-end': (master) => `failover of ${master} done`,
-  '+failover-end-for-timeout': (master) => `failover of ${master} ended by its timeout, replicas still to follow`,
-  '-failover-abort-not-elected': (master) => `failover of ${master} given up: not elected`,
-  '-failover-abort-no-good-slave': (master) => `failover of ${master} given up: no replica is good enough`,
-  '-failover-abort-slave-timeout': (master) => `failover of ${master} given up: the replica was not promoted in time`,
-  '-failover-abort-master-is-back': (master) => `failover of ${master} given up: the master is back`,
+  '-sdown': (master) => `${master} is responding again`,
+  '-odown': (master) => `Sentinels no longer agree that ${master} is down`,
+  '+try-failover': (master) => `failover of ${master} started`,
+  '+elected-leader': (master) => `elected to lead the failover of ${master}`,
+  '+failover-detected': () => 'detected a failover that no Sentinel started',
+  '+failover-end': (master) => `failover of ${master} finished`,
+  '+failover-end-for-timeout': (master) => `failover of ${master} timed out before all replicas were reconfigured`,
+  '-failover-abort-not-elected': (master) => `failover of ${master} aborted: this Sentinel was not elected`,
+  '-failover-abort-no-good-slave': (master) => `failover of ${master} aborted: no suitable replica`,
+  '-failover-abort-slave-timeout': (master) => `failover of ${master} aborted: the replica was not promoted in time`,
+  '-failover-abort-master-is-back': (master) => `failover of ${master} aborted: the master is back`,
 };
 
 const replicaEventTexts: Readonly<Record<string, DescribeEvent>> = {
-  '+sdown': (replica) => `${replica} does not answer`,
-  '-sdown': (replica) => `${replica} answers again`,
-  '+selected-slave': (replica) => `${replica} is selected`,
-  '+slave-reconf-sent': (replica) => `${replica} is told to follow`,
-  '+slave-reconf-done': (replica) => `${replica} follows`,
-  '+convert-to-slave': (replica) => `${replica} is made a replica`,
-  '+fix-slave-config': (replica) => `${replica} is told to follow the right master`,
+  '+sdown': (replica) => `${replica} is not responding`,
+  '-sdown': (replica) => `${replica} is responding again`,
+  '+selected-slave': (replica) => `${replica} selected for promotion`,
+  '+slave-reconf-sent': (replica) => `${replica} is being reconfigured`,
+  '+slave-reconf-done': (replica) => `${replica} now replicates from the new master`,
+  '+convert-to-slave': (replica) => `${replica} converted to a replica`,
+  '+fix-slave-config': (replica) => `${replica} reconfigured to replicate from the correct master`,
   '+reboot': (replica) => `${replica} was restarted`,
 };
 
 const duplicateWindowMs = 10_000;
 
 /** Returns a filter that drops a message already sent by another Sentinel within 10 s. Repeats from one Sentinel pass. */
-export function createSentinelDeduplicator(): (sentinel: string, words: string, at: number) => boolean {
+export function createSentinelDeduplicator(): (sentinel: string, message: string, at: number) => boolean {
   const recent = new Map<string, { readonly at: number; readonly by: Set<string> }>();
-  return (sentinel, words, at) => {
-    const before = recent.get(words);
+  return (sentinel, message, at) => {
+    const before = recent.get(message);
     if (before !== undefined && at - before.at < duplicateWindowMs && !before.by.has(sentinel)) {
       before.by.add(sentinel);
       return false;
     }
-    recent.set(words, { at, by: new Set([sentinel]) });
+    recent.set(message, { at, by: new Set([sentinel]) });
     return true;
   };
 }

@@ -11,11 +11,11 @@ export const operations: Operations = {
   breaks(left, { passing }, { report }) {
     const majority = majorityOf(report.sentinel?.quorum.size ?? 0);
     if (left >= majority) return null;
-    return `Only ${plural(left, 'Sentinel')} would be left${passing ? ' meanwhile' : ''}, and ${majority} must agree`;
+    return `Only ${plural(left, 'Sentinel')} would be left${passing ? ' during the operation' : ''}, but a failover requires ${majority}`;
   },
   asleep: {
-    before: () => 'Sentinels that slept are in TILT for 30 s at the resume: until then no Redis is failed over.',
-    after: 'Sentinels are in TILT for 30 s and fail nothing over',
+    before: () => 'After you resume, the Sentinels stay in TILT mode for 30 s and cannot fail over.',
+    after: 'Sentinels stay in TILT mode for 30 s and cannot fail over',
     dazed: ({ sentinel }) => sentinel?.tilt === true,
   },
   leaving: sentinelLeaving,

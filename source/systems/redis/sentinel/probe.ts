@@ -45,7 +45,7 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
     const refused = [...usable.values()].some((answer) => answer?.ok !== true);
     const due = refused || performance.now() - quorumCheckedAt > quorumCheckIntervalMs;
     const before = peerQueries(known, due);
-    const [id, info, masters, ...rest] = await client.send([...baseCommands, ...before.commands]);
+    const [id, info, masters, ...rest] = await client.send([...sentinelStatusCommands, ...before.commands]);
     const found = new Map<string, MasterPeers>();
     before.read(rest, found);
     const status = parseSentinel(id, info, masters, subject);
@@ -76,7 +76,7 @@ export function openSentinelProbe(access: Access, deadlineMs: number): Probe<Sen
   });
 }
 
-const baseCommands: readonly RedisCommand[] = [
+export const sentinelStatusCommands: readonly RedisCommand[] = [
   ['sentinel', 'myid'],
   ['info', 'sentinel'],
   ['sentinel', 'masters'],
@@ -88,7 +88,7 @@ export function parseSentinel(id: unknown, info: unknown, masters: unknown, subj
   if (info instanceof Error) throw info;
   const tilt = parseInfo(String(info)).get('sentinel_tilt');
   if (tilt === undefined || !Array.isArray(masters)) {
-    throw failure('garbage', subject, undefined, 'a Redis, but not a Sentinel');
+    throw failure('garbage', subject, undefined, 'this is a Redis server, not a Sentinel');
   }
   return { myId: id instanceof Error ? '' : textOf(id), tilt: tilt === '1', masters: masters.map(parseMaster) };
 }

@@ -33,15 +33,14 @@ export async function resetSentinels(
     const masters = await mastersAmong(nodes.redis);
     const named = mostFrequent(sentinels.map(({ address }) => nodeAt(masters, address)))?.value;
     if (named === undefined) {
-      throw new StackError(
-        'precondition',
-        'the Sentinels name no master that says so itself: they are left as they are',
-      );
+      const why = 'none of them reports a working master';
+      throw new StackError('precondition.no-leader', `cannot reset the Sentinels: ${why}`);
     }
     const names = sentinels.map(({ node }) => node.member.name);
     const replicaCount = (await replicationOf(named)).replicas.length;
     for (const [index, { node, name }] of sentinels.entries()) {
-      if (signal.aborted) throw new StackError('precondition', `stopped: ${list(names.slice(index))} not reset`);
+      if (signal.aborted)
+        throw new StackError('precondition.interrupted', `interrupted: ${list(names.slice(index))} not reset`);
       await node.session.ask(['sentinel', 'reset', name]);
       const hasRediscovered = async (): Promise<true | null> => {
         const [reply] = await node.session.ask(['sentinel', 'master', name]);
@@ -51,9 +50,9 @@ export async function resetSentinels(
         if (others < sentinels.length - 1 || replicas < replicaCount) return null;
         return nodeAt(nodes.redis, await readSentinelMasterAddress(node, name)) === named ? true : null;
       };
-      const what = `${node.member.name} sees ${named.member.name} again`;
+      const what = `${node.member.name} has rediscovered ${named.member.name}`;
       await pollUntil(hasRediscovered, { everyMs: 200, deadlineMs: rediscoveryTimeoutMs, what });
-      say(`${node.member.name} has forgotten who is gone, and sees ${named.member.name}`);
+      say(`${node.member.name} was reset and has rediscovered ${named.member.name}`);
     }
     return names;
   } finally {

@@ -10,14 +10,14 @@ import {
   withPresence,
 } from '../../../base/presence.ts';
 import { majorityOf, spareVotes } from '../../../base/tolerance.ts';
-import type { RedisProbeResult, SentinelMaster, SentinelProbeResult } from '../../../base/usage.ts';
-import type { Reason, SentinelReport, SentinelRow } from '../../../stack/report.ts';
+import type { RedisProbeResult, SentinelProbeResult } from '../../../base/usage.ts';
+import type { Reason, ReasonCode, SentinelReport, SentinelRow } from '../../../stack/report.ts';
 import type { ProbedMember, Snapshot } from '../../../stack/snapshot.ts';
 
 type RedisMember = ProbedMember<RedisProbeResult>;
 type SentinelNode = MemberWithPresence<ProbedMember<SentinelProbeResult>>;
 /** One Sentinel's view of this stack's master. */
-type MasterView = { readonly node: SentinelNode; readonly master: SentinelMaster | null; readonly seen: string | null };
+type MasterView = ReturnType<typeof viewOf>;
 
 /** The Sentinels' consensus, on which the Redis verdict is based. */
 export type SentinelConsensus = {
@@ -42,19 +42,24 @@ export function assessSentinel(
   const views = nodes.map((node) => viewOf(node, masterName, redis));
   const current = views.filter((view) => view.node.presence === 'current');
   const usableViews = current.length > 0 ? current : views.filter((view) => view.node.claim !== null);
-  const master = mostFrequent(usableViews.map((view) => view.seen))?.value ?? null;
+  const master = mostFrequent(usableViews.map((view) => view.reportedMaster))?.value ?? null;
   const known = usableViews.map((view) => 1 + (view.master?.sentinels.length ?? 0));
   const size = Math.max(nodes.length, ...known);
   const majority = majorityOf(size);
   const needed = mostFrequent(usableViews.map((view) => view.master?.quorum ?? null))?.value ?? majority;
-  const able = current.filter((view) => !view.node.claim?.tilt && view.master !== null && view.seen === master);
+  const able = current.filter(
+    (view) => !view.node.claim?.tilt && view.master !== null && view.reportedMaster === master,
+  );
   const enough = Math.max(needed, majority);
   const canLose = spareVotes(able.length, enough);
   const lost = isQuorumLost(nodes, able.length, size, enough);
+  const votes = `${able.length} of ${size} available, ${enough} required`;
   const reasons = [
-    ...(lost ? [createReason('sentinel', 'degraded', null, quorumLostText(able.length, size, enough))] : []),
+    ...(lost
+      ? [degraded('sentinel.no-quorum', `Sentinels cannot fail over: ${votes}; Redis keeps its current master`)]
+      : []),
     ...(current.length === 0 && !lost && !nodes.every(isStartingOrPending)
-      ? [createReason('sentinel', 'unknown', null, 'no Sentinel answers, so whether they could fail over is unknown')]
+      ? [createReason('sentinel.state-unknown', 'unknown', null, 'no Sentinel is responding, so the quorum is unknown')]
       : []),
     ...memberReasons(nodes, {
       system: 'sentinel',
@@ -74,7 +79,7 @@ export function assessSentinel(
     tilt: current.some((view) => view.node.claim?.tilt === true),
     members: views.map((view) => row(view, snapshot.at)),
   };
-  const odown = current.some((view) => view.seen === master && view.master?.odown === true);
+  const odown = current.some((view) => view.reportedMaster === master && view.master?.odown === true);
   const failing = current.some((view) => view.master?.failoverInProgress === true);
   const timeouts = current.flatMap((view) => view.master?.failoverTimeoutMs ?? []);
   // After a failed failover, Sentinels wait for twice the timeout (sentinel.c, sentinelStartFailoverIfNeeded).
@@ -89,9 +94,10 @@ function commonMaster(nodes: readonly SentinelNode[], redis: readonly RedisMembe
   return mostFrequent((ours.length > 0 ? ours : masters).map((master) => master.name))?.value ?? null;
 }
 
-function viewOf(node: SentinelNode, masterName: string | null, redis: readonly RedisMember[]): MasterView {
+function viewOf(node: SentinelNode, masterName: string | null, redis: readonly RedisMember[]) {
   const master = node.reading.value?.masters.find((entry) => entry.name === masterName) ?? null;
-  return { node, master, seen: master === null ? null : (memberAt(redis, master.address)?.name ?? master.address) };
+  const reportedMaster = master === null ? null : (memberAt(redis, master.address)?.name ?? master.address);
+  return { node, master, reportedMaster };
 }
 
 /** Whether the quorum is definitely lost: too many Sentinels are down, or too many responding ones cannot act. */
@@ -101,71 +107,55 @@ function isQuorumLost(nodes: readonly SentinelNode[], able: number, size: number
   return able < enough && nodes.every((node) => node.presence === 'current' || isKnownDown(node));
 }
 
-const quorumLostText = (able: number, size: number, enough: number): string =>
-  `Sentinels cannot fail over: ${able} of ${size} can act together, ${enough} needed; Redis keeps the master it has`;
+const degraded = (code: ReasonCode, text: string, member: string | null = null): Reason =>
+  createReason(code, 'degraded', member, text);
+
+/** Joins names and a verb that agrees with them: `a reports`, `a and b report`. */
+const withVerb = (names: readonly string[], verb: string): string =>
+  `${list(names)} ${verb}${names.length > 1 ? '' : 's'}`;
+
+const nameOf = ({ node }: MasterView): string => node.name;
 
 function disagreement(current: readonly MasterView[]): readonly Reason[] {
-  const groupsByMaster = Map.groupBy(
-    current.filter((view) => view.seen !== null),
-    (view) => view.seen,
-  );
-  if (groupsByMaster.size < 2) return [];
-  const descriptions = [...groupsByMaster].map(
-    ([seen, views]) => `${list(views.map((view) => view.node.name))} for ${seen}`,
-  );
-  return [createReason('sentinel', 'degraded', null, `Sentinels disagree on the master: ${descriptions.join('; ')}`)];
+  const groups = Map.groupBy(current, (view) => view.reportedMaster);
+  groups.delete(null);
+  if (groups.size < 2) return [];
+  const each = [...groups].map(([master, views]) => `${withVerb(views.map(nameOf), 'report')} ${master}`);
+  return [degraded('sentinel.leader-disagreement', `Sentinels disagree on the master: ${each.join('; ')}`)];
 }
 
 /** Reports problems with the master or with the Sentinels themselves, according to the responding Sentinels. */
-function masterReasons(
-  current: readonly MasterView[],
-  master: string | null,
-  redis: readonly RedisMember[],
-): readonly Reason[] {
-  const names = (test: (view: MasterView) => boolean) => current.filter(test).map((view) => view.node.name);
+function masterReasons(current: readonly MasterView[], master: string | null, redis: readonly RedisMember[]): Reason[] {
+  const names = (test: (view: MasterView) => boolean) => current.filter(test).map(nameOf);
   const tilted = names((view) => view.node.claim?.tilt === true);
-  const watchesNothing = names((view) => view.master === null);
-  const sdown = names((view) => view.seen === master && view.master?.sdown === true);
-  const odown = current.some((view) => view.seen === master && view.master?.odown === true);
+  const idle = names((view) => view.master === null);
+  const sdown = names((view) => view.reportedMaster === master && view.master?.sdown === true);
+  const odown = current.some((view) => view.reportedMaster === master && view.master?.odown === true);
   const answers = redis.some((member) => member.name === master && member.reading.status === 'ok');
-  const reachableNote = answers ? ', although it answers here' : '';
-  const failover = current.find((view) => view.master?.failoverInProgress === true);
+  const note = answers ? ', although paws-top can reach it' : '';
+  const failover = current.find((view) => view.master?.failoverInProgress === true)?.master;
   const unusable = current.find((view) => view.master?.usable?.ok === false);
-  const reason = (text: string) => createReason('sentinel', 'degraded', null, text);
-  return [
-    ...(tilted.length > 0
-      ? [reason(`${list(tilted)} distrust${tilted.length > 1 ? '' : 's'} the clock (TILT): no failover for 30 s`)]
-      : []),
-    ...(watchesNothing.length > 0
-      ? [reason(`${list(watchesNothing)} watch${watchesNothing.length > 1 ? '' : 'es'} no master`)]
-      : []),
-    ...(odown
-      ? [reason(`Sentinels agree that ${master} is down (o_down)${reachableNote}`)]
-      : sdown.length > 0
-        ? [reason(`${list(sdown)} hold${sdown.length > 1 ? '' : 's'} ${master} to be down (s_down)${reachableNote}`)]
-        : []),
-    ...(failover?.master ? [reason(`a failover of ${failover.master.name} is under way`)] : []),
-    ...(unusable?.master?.usable && !odown && sdown.length === 0
-      ? [reason(`${unusable.node.name} expects no failover to work: ${unusable.master.usable.text}`)]
-      : []),
-  ];
+  const reasons: Reason[] = [];
+  const add = (code: ReasonCode, text: string) => reasons.push(degraded(code, text));
+  if (tilted.length > 0) add('sentinel.tilt', `${list(tilted)} entered TILT mode (clock jump): no failover for 30 s`);
+  if (idle.length > 0) add('sentinel.not-monitoring', `${withVerb(idle, 'monitor')} no master`);
+  if (odown) add('sentinel.odown', `Sentinels agree that ${master} is down (o_down)${note}`);
+  else if (sdown.length > 0) add('sentinel.sdown', `${withVerb(sdown, 'report')} ${master} as down (s_down)${note}`);
+  if (failover) add('sentinel.failover-in-progress', `a failover of ${failover.name} is in progress`);
+  if (unusable?.master?.usable && !odown && sdown.length === 0)
+    add('sentinel.quorum-check-failed', `${nameOf(unusable)} cannot fail over: ${unusable.master.usable.text}`);
+  return reasons;
 }
 
 /** Reports Sentinels that do not know all their peers, and replicas that we can reach but a Sentinel cannot. */
 function peerReasons(current: readonly MasterView[], size: number, redis: readonly RedisMember[]): readonly Reason[] {
-  const unaware = current.flatMap(({ node, master }) => {
+  const undiscovered = current.flatMap(({ node, master }) => {
     const knows = master?.sentinels.length ?? size - 1;
     if (knows >= size - 1) return [];
-    return [
-      createReason(
-        'sentinel',
-        'degraded',
-        node.name,
-        `${node.name} knows ${knows} of the ${plural(size - 1, 'other Sentinel')}`,
-      ),
-    ];
+    const text = `${node.name} has discovered only ${knows} of ${plural(size - 1, 'other Sentinel')}`;
+    return [degraded('sentinel.undiscovered-peer', text, node.name)];
   });
-  const cut = redis.flatMap((member) => {
+  const unreachable = redis.flatMap((member) => {
     if (member.reading.status !== 'ok') return [];
     const by = current
       .filter(({ master }) =>
@@ -173,10 +163,10 @@ function peerReasons(current: readonly MasterView[], size: number, redis: readon
       )
       .map(({ node }) => node.name);
     if (by.length === 0) return [];
-    const text = `${list(by)} cannot reach ${member.name} (s_down), although it answers here`;
-    return [createReason('sentinel', 'degraded', member.name, text)];
+    const text = `${list(by)} cannot reach ${member.name} (s_down), although paws-top can`;
+    return [degraded('sentinel.replica-unreachable', text, member.name)];
   });
-  return [...unaware, ...cut];
+  return [...undiscovered, ...unreachable];
 }
 
 /**
@@ -187,22 +177,22 @@ function unknownReplicas(current: readonly MasterView[], redis: readonly RedisMe
   const streaming = redis.filter(
     ({ reading: { status, value } }) => status === 'ok' && value?.role === 'slave' && value.link === 'up',
   );
-  return current.flatMap(({ node, master, seen }) => {
+  return current.flatMap(({ node, master, reportedMaster }) => {
     if (master === null) return [];
-    const known = [...master.replicas.map(({ address }) => memberAt(redis, address)?.name), seen];
+    const known = [...master.replicas.map(({ address }) => memberAt(redis, address)?.name), reportedMaster];
     const follows = ({ reading: { value } }: RedisMember) =>
-      memberAt(redis, value?.masterAddress ?? null)?.name === seen;
+      memberAt(redis, value?.masterAddress ?? null)?.name === reportedMaster;
     const unknown = streaming.filter((node) => follows(node) && !known.includes(node.name)).map(({ name }) => name);
     if (unknown.length === 0) return [];
-    const text = `${node.name} has not heard of ${list(unknown)} yet, and could not promote ${unknown.length > 1 ? 'them' : 'it'}`;
-    return [createReason('sentinel', 'degraded', node.name, text)];
+    const text = `${node.name} has not discovered ${list(unknown)} yet and cannot promote ${unknown.length > 1 ? 'them' : 'it'}`;
+    return [degraded('sentinel.undiscovered-replica', text, node.name)];
   });
 }
 
-function row({ node, master, seen }: MasterView, now: number): SentinelRow {
+function row({ node, master, reportedMaster }: MasterView, now: number): SentinelRow {
   return {
     ...rowReading(node, now),
-    masterSeen: seen,
+    masterSeen: reportedMaster,
     sdown: master?.sdown ?? null,
     odown: master?.odown ?? null,
     epoch: master?.configEpoch ?? null,

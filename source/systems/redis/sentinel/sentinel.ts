@@ -38,14 +38,14 @@ export const sentinel: System<Sentinel> = {
   doctor: async () => (await import('./doctor.ts')).examination,
   requests: {
     'sentinel-failover': {
-      does: (memberNames) => `Asks a Sentinel to fail over from ${memberNames}, with nothing done to save its writes.`,
+      does: (memberNames) => `Asks a Sentinel to fail over from ${memberNames}, without protection against data loss.`,
       handsOver: true,
       leavesOldPrimary: true,
       run: async (_, { access, seen: { report } }) =>
         (await import('./failover.ts')).failOverSentinel({ access, masterName: report.redis?.masterName ?? null }),
     },
     'redis-switchover': {
-      does: (memberNames) => `Hands the master's role of ${memberNames} over as planned: writes wait, nothing is lost.`,
+      does: (memberNames) => `Switches the master role away from ${memberNames}: writes pause, with no data loss.`,
       handsOver: true,
       dated: 'ours',
       undo: async (_, { access }) => [

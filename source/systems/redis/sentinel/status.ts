@@ -8,12 +8,12 @@ export const status: StatusTableSpec<SentinelReport> = {
     const { healthy, size, needed, majority } = report.quorum;
     return [`${healthy}/${size} agree`, `quorum ${needed}`, `majority ${majority}`, ...(report.tilt ? ['TILT'] : [])];
   },
-  columns: ['MEMBER', 'MASTER SEEN', 'OPINION', rightCell('EPOCH'), rightCell('RTT'), 'NOTE'],
+  columns: ['MEMBER', 'MASTER', 'STATUS', rightCell('EPOCH'), rightCell('RTT'), 'NOTE'],
   cells: (row) => [
     nameCell(row, false),
     cell(valueIfCurrent(row, row.masterSeen) ?? format.none),
     cell(
-      valueIfCurrent(row, row.odown ? 'o_down' : row.sdown ? 's_down' : row.sdown === null ? format.none : 'up') ??
+      valueIfCurrent(row, row.odown ? 'o_down' : row.sdown ? 's_down' : row.sdown === null ? null : 'up') ??
         format.none,
     ),
     rightCell(format.count(valueIfCurrent(row, row.epoch))),

@@ -5,7 +5,7 @@ import type { Access } from '../../../engine/types.ts';
 import { withMemberTimeout } from '../../kit/deadline.ts';
 import { openRedisClient } from '../ask/client.ts';
 import { createSentinelEventReader, type SentinelEvent } from './events.ts';
-import { parseSentinel } from './probe.ts';
+import { parseSentinel, sentinelStatusCommands } from './probe.ts';
 import { maintainSubscription } from './watch.ts';
 
 const timeoutMs = 1_000;
@@ -27,9 +27,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
 
   function emitEvents(name: string, events: readonly SentinelEvent[]): void {
     const at = performance.now();
-    for (const event of events) {
-      emit({ kind: 'note', system: 'redis', at, source: name, text: event.text, event });
-    }
+    for (const event of events) emit({ kind: 'note', system: 'redis', at, source: name, text: event.text, event });
   }
 
   /** Reads the current state over a separate connection. Called after subscribing, so that no change is missed. */
@@ -37,11 +35,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     if (sentinel.endpoint === null) return [];
     const client = openRedisClient(sentinel.endpoint, sentinel, timeoutMs);
     try {
-      const replies = client.send([
-        ['sentinel', 'myid'],
-        ['info', 'sentinel'],
-        ['sentinel', 'masters'],
-      ]);
+      const replies = client.send(sentinelStatusCommands);
       const [id, info, masters] = await withMemberTimeout(replies, timeoutMs, sentinel.member.name);
       return parseSentinel(id, info, masters).masters;
     } finally {
@@ -71,7 +65,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
     emitEvents(name, reader.compare(name, masters, covered));
   }
 
-  function listenTo(sentinel: Access): void {
+  function subscribe(sentinel: Access): void {
     const { endpoint, member } = sentinel;
     const { name } = member;
     if (endpoint === null) return;
@@ -83,12 +77,8 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
       sentinels: new Map(),
       signal: entry.closing.signal,
       pingEveryMs,
-      hear(channel, message) {
-        emitEvents(name, reader.read(name, channel, message));
-      },
-      onLost() {
-        markLost(name, entry);
-      },
+      hear: (channel, message) => emitEvents(name, reader.read(name, channel, message)),
+      onLost: () => markLost(name, entry),
       onListen: () => void onSubscribed(sentinel, entry),
     });
   }
@@ -114,7 +104,7 @@ export function subscribeToSentinels(emit: (push: PushNotification) => void) {
         lostAt.delete(name);
         reader.gone(name);
       }
-      for (const sentinel of sentinelConnections) if (!open.has(sentinel.member.name)) listenTo(sentinel);
+      for (const sentinel of sentinelConnections) if (!open.has(sentinel.member.name)) subscribe(sentinel);
     },
     close(): void {
       for (const { closing } of open.values()) closing.abort();

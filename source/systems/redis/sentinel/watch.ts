@@ -25,7 +25,7 @@ export async function watchSentinels(
   const closing = new AbortController();
   const sentinels = new Map<string, string>();
   const isNew = createSentinelDeduplicator();
-  const listened = access
+  const subscriptions = access
     .filter(({ member }) => member.system === 'sentinel')
     .map((sentinel) => {
       const { endpoint } = sentinel;
@@ -39,7 +39,7 @@ export async function watchSentinels(
         emit({ ...meaning, system: 'redis', at, source: name, event: null });
       };
       if (endpoint === null) {
-        note('is not listened to: no way to it is known');
+        note('cannot subscribe to events: no known address');
         return Promise.resolve();
       }
       return maintainSubscription({
@@ -49,14 +49,14 @@ export async function watchSentinels(
         sentinels,
         signal: closing.signal,
         pingEveryMs,
-        onLost: (why) => note(`is not listened to for now: ${why}`),
+        onLost: (why) => note(`event subscription lost: ${why}`),
         onListen(lostAt) {
-          if (lostAt === null) return;
-          note(`is listened to again; ${seconds(performance.now() - lostAt)} may be missing`);
+          if (lostAt !== null)
+            note(`reconnected; events from the last ${seconds(performance.now() - lostAt)} may be missing`);
         },
       });
     });
-  await Promise.all(listened);
+  await Promise.all(subscriptions);
   return { close: () => closing.abort() };
 }
 
@@ -80,7 +80,7 @@ export function maintainSubscription(options: SentinelSubscriptionOptions): Prom
   const { name, client, hear, sentinels, signal, onLost, onListen } = options;
   return new Promise((settled) => {
     let lostAt: number | null = null;
-    const keep = async (): Promise<void> => {
+    const run = async (): Promise<void> => {
       while (!signal.aborted) {
         const connection = client();
         const ended = new AbortController();
@@ -102,7 +102,7 @@ export function maintainSubscription(options: SentinelSubscriptionOptions): Prom
         } catch (error) {
           if (!signal.aborted && lostAt === null) {
             lostAt = performance.now();
-            onLost(ended.signal.aborted ? 'it ended the connection' : messageOf(error));
+            onLost(ended.signal.aborted ? 'the Sentinel closed the connection' : messageOf(error));
           }
           settled();
         } finally {
@@ -114,7 +114,7 @@ export function maintainSubscription(options: SentinelSubscriptionOptions): Prom
         await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
       }
     };
-    void keep();
+    void run();
   });
 }
 
