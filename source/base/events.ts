@@ -16,7 +16,7 @@ export type StackEvent = {
   readonly subject: string | null;
   readonly level: 'good' | 'info' | 'warning' | 'bad';
   /** A stable identifier such as `patroni.leader-changed`. Each is listed in manual/codes.md. */
-  readonly code?: EventCode | undefined;
+  readonly code: EventCode;
   readonly text: string;
   /** The fact that it states, used to merge duplicates from several sources; null if only one source reports it. */
   readonly fact: Fact | null;

@@ -6,13 +6,8 @@ import type { SystemName } from './topology.ts';
 
 type AnyMember = MemberWithPresence<ProbedMember<unknown>>;
 
-export function createReason(
-  id: ReasonCode | Reason['system'],
-  level: Level,
-  member: string | null,
-  text: string,
-): Reason {
-  const [system, code] = [id.split('.', 1)[0] as Reason['system'], id as ReasonCode];
+export function createReason(code: ReasonCode, level: Level, member: string | null, text: string): Reason {
+  const system = code.split('.', 1)[0] as Reason['system'];
   return { system, ...(member === null ? {} : { member }), level, code, text };
 }
 

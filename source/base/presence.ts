@@ -133,9 +133,6 @@ export function rowReading(member: MemberWithPresence<ProbedMember<unknown>>, no
   };
 }
 
-export const rowError = (reading: Reading<unknown>, behind: Container | null, now: number): string | null =>
-  rowErrorFields(reading, behind, now).error ?? null;
-
 /** Explains why a reading is not ok, preferring the container's state as the cause; empty if it is ok. */
 export function rowErrorFields(reading: Reading<unknown>, behind: Container | null, now: number): ErrorFields {
   const { status, problem, at } = reading;

@@ -23,13 +23,10 @@ const noticesOf = (containers: readonly SnapshotContainer[]): readonly Reason[] 
   [...Map.groupBy(containers, ({ notice }) => notice?.text).values()].flatMap((group) => {
     const notice = group[0]?.notice;
     if (notice === undefined) return [];
-    const affected = notice.level === 'degraded' ? ` (${list(group.map(containerLabelOf))})` : '';
-    return createReason(
-      'containers.orchestrator-problem',
-      notice.level,
-      null,
-      `${sanitizeLine(notice.text)}${affected}`,
-    );
+    const text = sanitizeLine(notice.text);
+    if (notice.level === 'unknown') return createReason('containers.swarm-no-manager', 'unknown', null, text);
+    const affected = list(group.map(containerLabelOf));
+    return createReason('containers.swarm-cannot-schedule', 'degraded', null, `${text} (${affected})`);
   });
 
 /** Returns a container's display name: its replica name, service, container name or short ID. */

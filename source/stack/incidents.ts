@@ -22,7 +22,7 @@ export type Incident = {
   readonly sign?: string;
   /** null if unknown. `code` is that of the causing event; `system` is set instead if that dependency failed. */
   readonly cause: Readonly<{
-    code?: EventCode | undefined;
+    code?: EventCode;
     text: string;
     by: string | null;
     system?: StackComponent;

@@ -12,7 +12,7 @@ export type ReasonCode = `${Reason['system']}.${string}`;
 
 export type Reason = {
   readonly system: SystemName | 'containers' | 'engine';
-  readonly code?: ReasonCode;
+  readonly code: ReasonCode;
   readonly member?: string;
   /** The cluster name, if the system has several clusters. */
   readonly cluster?: string;

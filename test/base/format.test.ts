@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import * as format from '../../source/base/format.ts';
 import { narrow } from '../../source/base/narrow.ts';
 
-describe('figures', () => {
+describe('numbers', () => {
   test.each([
     [null, '–'],
     [0, '0'],

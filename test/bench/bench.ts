@@ -30,36 +30,36 @@ const subjects: readonly BenchmarkSubject[] = [
 const seconds = Number(values.seconds);
 const idle = Number(values.idle);
 if (!(seconds > 0 && idle >= 0)) {
-  process.stderr.write('bench: --seconds takes a number above 0, --idle one of 0 or more\n');
+  process.stderr.write('bench: --seconds must be greater than 0, and --idle must be 0 or more\n');
   process.exit(64);
 }
-const say = (text: string) => process.stderr.write(`${text}\n`);
+const log = (text: string) => process.stderr.write(`${text}\n`);
 
 let removeIdle = async () => {};
 const interrupted = () => void removeIdle().finally(() => process.exit(130));
 process.once('SIGINT', interrupted).once('SIGTERM', interrupted);
 try {
   if (idle > 0) {
-    say(`starting ${idle} idle containers`);
+    log(`starting ${idle} idle containers`);
     removeIdle = await addIdleContainers(idle);
   }
   // Measure the idle engine before, between and after, because health checks make its load uneven.
   const idles = [await measureIdleEngine()];
-  const measured: { name: string; figures: BenchmarkMetrics }[] = [];
+  const measured: { name: string; metrics: BenchmarkMetrics }[] = [];
   for (const subject of subjects) {
-    say(`${subject.name}, ${seconds} s`);
-    measured.push({ name: subject.name, figures: await measure(subject, seconds) });
+    log(`${subject.name}, ${seconds} s`);
+    measured.push({ name: subject.name, metrics: await measure(subject, seconds) });
     idles.push(await measureIdleEngine());
   }
   const idleEngine = idles.reduce((sum, percent) => sum + percent, 0) / idles.length;
-  const rows = measured.map(({ name, figures }) => row(name, figures, idleEngine));
+  const rows = measured.map(({ name, metrics }) => row(name, metrics, idleEngine));
   process.stdout.write(`${[...head(idleEngine), ...rows].join('\n')}\n`);
 } finally {
   await removeIdle();
 }
 
 function measureIdleEngine(): Promise<number> {
-  say(`the engine alone, ${seconds} s`);
+  log(`idle engine, ${seconds} s`);
   return idleEngineCpu(seconds);
 }
 
@@ -67,31 +67,31 @@ function head(idleEngine: number): string[] {
   const columns = [
     `${13 + idle} containers, ${seconds} s`,
     'first frame',
-    'all live',
+    'all data shown',
     'own CPU',
-    `engine CPU above its idle ${idleEngine.toFixed(1)} %`,
+    `engine CPU above idle (${idleEngine.toFixed(1)} %)`,
     'bytes to the tty',
     'memory (RSS)',
-    'its peak',
+    'peak RSS',
     'PSS',
     'key p50 / p99',
   ];
   return [`| ${columns.join(' | ')} |`, `|${' --- |'.repeat(columns.length)}`];
 }
 
-function row(name: string, figures: BenchmarkMetrics, idleEngine: number): string {
+function row(name: string, metrics: BenchmarkMetrics, idleEngine: number): string {
   const megabytes = (bytes: number) => `${(bytes / 1e6).toFixed(0)} MB`;
-  const { keyP50Ms, keyP99Ms } = figures;
+  const { keyP50Ms, keyP99Ms } = metrics;
   const cells = [
     name,
-    `${figures.firstFrameMs.toFixed(0)} ms`,
-    `${figures.liveMs.toFixed(0)} ms`,
-    `${figures.ownCpu.toFixed(2)} %`,
-    `${(figures.engineCpu - idleEngine).toFixed(2)} %`,
-    `${(figures.bytesPerSecond / 1e3).toFixed(2)} kB/s`,
-    megabytes(figures.residentBytes),
-    megabytes(figures.peakBytes),
-    megabytes(figures.shareBytes),
+    `${metrics.firstFrameMs.toFixed(0)} ms`,
+    `${metrics.liveMs.toFixed(0)} ms`,
+    `${metrics.ownCpu.toFixed(2)} %`,
+    `${(metrics.engineCpu - idleEngine).toFixed(2)} %`,
+    `${(metrics.bytesPerSecond / 1e3).toFixed(2)} kB/s`,
+    megabytes(metrics.residentBytes),
+    megabytes(metrics.peakBytes),
+    megabytes(metrics.shareBytes),
     keyP50Ms === null || keyP99Ms === null ? '–' : `${keyP50Ms.toFixed(1)} / ${keyP99Ms.toFixed(1)} ms`,
   ];
   return `| ${cells.join(' | ')} |`;

@@ -103,21 +103,21 @@ const out = (text: string) => process.stdout.write(`${text}\n`);
 
 write(110_000);
 buffer.settle();
-out('| search over 100,000 lines | keys | typed over | p50 ms | p99 ms | max ms |');
+out('| search over 100,000 lines | keys | superseded | p50 ms | p99 ms | max ms |');
 out('| --- | --- | --- | --- | --- | --- |');
 const first = await timeSearch('the very first');
-out(tableRow('the first, which starts the thread', [first]));
-out(tableRow('nothing comes', await type(0)));
+out(tableRow('first search (starts the thread)', [first]));
+out(tableRow('no new lines', await type(0)));
 finder.search(null);
 const without = await measureFlood(5_000);
 const stopFlood = flood();
-out(tableRow(`${rate} lines/s come, a key each ${keyMs} ms`, await type(keyMs)));
-out(tableRow(`${rate} lines/s come, a key each 20 ms`, await type(20)));
+out(tableRow(`${rate} lines/s, one key every ${keyMs} ms`, await type(keyMs)));
+out(tableRow(`${rate} lines/s, one key every 20 ms`, await type(20)));
 const typing = stopFlood();
 await timeSearch('fatal');
 const searching = await measureFlood(5_000);
 out(
-  `\n${rate} lines/s without a search: ${cpu(without)}; with one that stays: ${cpu(searching)}; while typing: ${cpu(typing)}`,
+  `\n${rate} lines/s without a search: ${cpu(without)}; with an active search: ${cpu(searching)}; while typing: ${cpu(typing)}`,
 );
 out(`memory: ${resident()}`);
 
@@ -139,7 +139,7 @@ const ticking = setInterval(() => {
 const given = await timeSearch('(a+)+$');
 clearInterval(ticking);
 out(
-  `(a+)+$: ${finder.state?.trouble} after ${given?.toFixed(0)} ms; the main thread was never held up longer than ${longest.toFixed(0)} ms`,
+  `(a+)+$: ${finder.state?.trouble} after ${given?.toFixed(0)} ms; the main thread was blocked for at most ${longest.toFixed(0)} ms`,
 );
 out(`next search: ${(await timeSearch('wrote'))?.toFixed(0)} ms`);
 finder.close();

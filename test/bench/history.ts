@@ -27,7 +27,7 @@ async function printUsage(hours: number): Promise<void> {
   const cost = (all: number[]): string =>
     `p50 ${quantile(all, 0.5)?.toFixed(3)}, p99 ${quantile(all, 0.99)?.toFixed(3)} ms`;
   process.stdout.write(
-    `${String(hours).padStart(3)} h: history ${MiB(history.bytes())} (${cost(recordMs)} a poll), past ${MiB(past.bytes())} ` +
+    `${String(hours).padStart(3)} h: history ${MiB(history.bytes())} (${cost(recordMs)} per poll), snapshots ${MiB(past.bytes())} ` +
       `(${cost(keepMs)}), heap ${MiB(heapUsed)}, buffers ${MiB(arrayBuffers)}\n`,
   );
   recordMs.length = 0;

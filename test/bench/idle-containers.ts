@@ -49,7 +49,7 @@ async function removeIdleContainers(docker: Docker): Promise<void> {
 async function anImageOfTheStack(docker: Docker): Promise<string> {
   const running = await docker.listContainers({ filters: { label: ['com.docker.compose.project=paws'] } });
   const redis = running.find(({ Labels }) => Labels['com.docker.compose.service']?.startsWith('redis'));
-  if (redis === undefined) throw new Error('the stack does not run: paws-top up full');
+  if (redis === undefined) throw new Error('the stack is not running; run paws-top up full');
   return redis.ImageID;
 }
 

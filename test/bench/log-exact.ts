@@ -24,7 +24,7 @@ export async function measureLogAccuracy(rate: number, seconds: number): Promise
   const late = setTimeout(() => child.kill(), (seconds + 30) * 1_000);
   try {
     const { pid } = child;
-    if (pid === undefined) throw new Error('it did not start');
+    if (pid === undefined) throw new Error('paws-top logs did not start');
     const seen = new Uint8Array(generator.lines);
     const cpu = cpuMeter([pid]);
     const begun = performance.now();

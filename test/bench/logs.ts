@@ -28,12 +28,12 @@ if (
   (values.only !== undefined && !parts.some((part) => part === values.only))
 ) {
   process.stderr.write(
-    `bench: --rate, --minutes and --history take numbers above 0, --only one of ${parts.join(', ')}\n`,
+    `bench: --rate, --minutes and --history must be greater than 0, and --only must be one of ${parts.join(', ')}\n`,
   );
   process.exit(64);
 }
 const wanted = (part: (typeof parts)[number]): boolean => values.only === undefined || values.only === part;
-const say = (text: string) => process.stderr.write(`${text}\n`);
+const log = (text: string) => process.stderr.write(`${text}\n`);
 const print = (lines: readonly string[]) => process.stdout.write(`${lines.join('\n')}\n\n`);
 
 for (const signal of ['SIGINT', 'SIGTERM'])
@@ -46,12 +46,12 @@ if (wanted('flood')) {
   const rows: string[] = [];
   const notes: string[] = [];
   for (const subject of [pawsTop, composeLogs]) {
-    say(`${subject.name}, ${rate} lines/s, ${seconds} s`);
+    log(`${subject.name}, ${rate} lines/s, ${seconds} s`);
     const check = async (terminal: PtyTerminal, lines: number): Promise<void> => {
       if (subject !== pawsTop) return;
       const { counted, saved, gaps, hasLast } = await countBufferedLines(terminal, lines);
       notes.push(
-        `${lines} lines written, ${counted} counted (kept and fallen out); of ${saved} saved, ${gaps} not next to each other, the last one ${hasLast ? 'there' : 'MISSING'}`,
+        `${lines} lines written, ${counted} counted (buffered and evicted); ${saved} saved with ${gaps} gaps; the last line is ${hasLast ? 'present' : 'MISSING'}`,
       );
     };
     rows.push(row(subject.name, await measureLogFlood(subject, { rate, seconds, link: undefined }, check)));
@@ -61,7 +61,7 @@ if (wanted('flood')) {
 }
 if (wanted('exact')) {
   const exactSeconds = Math.min(seconds, 60);
-  say(`paws-top logs --json, ${rate} lines/s, ${exactSeconds} s`);
+  log(`paws-top logs --json, ${rate} lines/s, ${exactSeconds} s`);
   const {
     lines: written,
     missing,
@@ -71,22 +71,22 @@ if (wanted('exact')) {
     mostBytes,
   } = await measureLogAccuracy(rate, exactSeconds);
   print([
-    `paws-top logs --json: of ${written} lines, ${missing} missing, ${doubled} doubled, ${misplaced} misplaced; ${ownCpu.toFixed(1)} % of a core, ${(mostBytes / 1e6).toFixed(0)} MB`,
+    `paws-top logs --json: of ${written} lines, ${missing} missing, ${doubled} duplicated, ${misplaced} out of order; ${ownCpu.toFixed(1)} % of a core, ${(mostBytes / 1e6).toFixed(0)} MB`,
   ]);
 }
 if (wanted('link')) {
-  say(`paws-top, ${linkRate} lines/s over ${linkBytes / 1_000} kB/s`);
+  log(`paws-top, ${linkRate} lines/s over ${linkBytes / 1_000} kB/s`);
   const metrics = await measureLogFlood(pawsTop, { rate: linkRate, seconds: Math.min(seconds, 60), link: linkBytes });
   print([...head(`${linkRate} lines/s over ${linkBytes / 1_000} kB/s`), row('paws-top', metrics)]);
 }
 if (wanted('history')) {
-  say(`${lines} lines of history`);
+  log(`${lines} lines of history`);
   const { compose, pawsTop: ours } = await measureLogHistory(lines);
   const seconds = (ms: number) => `${(ms / 1_000).toFixed(2)} s`;
   print([
     `| ${lines} lines of history | the last line | all |`,
     '| --- | --- | --- |',
-    `| paws-top | ${seconds(ours.lastLineMs)} | ${seconds(ours.oldestMs)} (what is kept) |`,
+    `| paws-top | ${seconds(ours.lastLineMs)} | ${seconds(ours.oldestMs)} (buffered lines) |`,
     `| docker compose logs | ${seconds(compose.lastLineMs)} | ${seconds(compose.endMs)} |`,
   ]);
 }
@@ -98,9 +98,9 @@ function head(title: string): string[] {
     "engine's CPU",
     'to the terminal',
     'age of the newest line, p50 / p99 / max',
-    'memory (RSS) at start, end, most',
-    'a key, p50 / p99 / max',
-    'most on the way',
+    'memory (RSS) at start, end, peak',
+    'key latency, p50 / p99 / max',
+    'peak bytes in transit',
   ];
   return [`| ${columns.join(' | ')} |`, `|${' --- |'.repeat(columns.length)}`];
 }

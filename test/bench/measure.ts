@@ -78,7 +78,7 @@ async function window(seconds: number, pids: readonly number[]) {
   const engine = cpuMeter(engineProcesses());
   await pause(seconds * 1_000);
   const elapsed = performance.now() - begun;
-  if (pids.some((pid) => cpuMs(pid) === null)) throw new Error('it ended while it was measured');
+  if (pids.some((pid) => cpuMs(pid) === null)) throw new Error('the program exited during the measurement');
   return { seconds: elapsed / 1_000, percent: { own: (own() / elapsed) * 100, engine: (engine() / elapsed) * 100 } };
 }
 

@@ -13,7 +13,7 @@ const start = (...args: readonly string[]) =>
   spawn(process.execPath, [cli, ...args, ...projectArgs], { stdio: ['ignore', 'ignore', 'pipe'] });
 
 const [code] = await once(start('status', '--wait', '--timeout', '20'), 'exit');
-if (code !== 0) throw new Error('the stack is not well: paws-top up');
+if (code !== 0) throw new Error('the stack is not healthy; run paws-top up');
 const metrics = start('metrics', '--listen', '0');
 const url = /http\S+/.exec(String(await once(metrics.stderr, 'data')))?.[0] ?? '';
 const events = start('events', '--follow');
@@ -42,7 +42,7 @@ try {
   }
   const sorted = times.sort((a, b) => a - b).map((ms) => ms.toFixed(1));
   process.stdout.write(
-    `${series} series; a scrape ${sorted[scrapes / 2]} ms, at most ${sorted.at(-1)}; load ${loadavg()[0]}\n`,
+    `${series} series; median scrape ${sorted[scrapes / 2]} ms, max ${sorted.at(-1)}; load ${loadavg()[0]}\n`,
   );
 } finally {
   metrics.kill();

@@ -20,7 +20,7 @@ import { quantile } from './quantile.ts';
  * `npm run bench:record -- [FILE]`. Exits 0 if all results are within the promised limits.
  */
 const [file] = process.argv.slice(2);
-const promised = { corePercent: 0.5, dayMB: 50, openMs: 300, showMs: 1_000 };
+const limits = { corePercent: 0.5, dayMB: 50, openMs: 300, showMs: 1_000 };
 const secondsOfDay = 86_400;
 const folder = mkdtempSync(join(tmpdir(), 'paws-top-bench-'));
 process.once('exit', () => rmSync(folder, { recursive: true }));
@@ -43,7 +43,7 @@ function snapshotsOf(past: SnapshotHistory): readonly Snapshot[] {
 /** Loops the recorded snapshots, shifting their timestamps forward on each pass. */
 function loopedSnapshot(taken: readonly Snapshot[], second: number): Snapshot {
   const [first, nth] = [taken[0], taken[second % taken.length]];
-  if (first === undefined || nth === undefined) throw new Error('nothing in the recording');
+  if (first === undefined || nth === undefined) throw new Error('the recording is empty');
   const ms = first.at + second * 1_000 - nth.at;
   const later = (value: unknown): unknown => {
     if (typeof value === 'number') return value > 1e12 && value < 1e14 ? value + ms : value;
@@ -121,23 +121,23 @@ const timeCommand = (args: readonly string[]): number =>
   });
 const MB = (bytes: number): string => (bytes / 1e6).toFixed(2);
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
-print(`recorded: ${real === null ? 'a stack that is made up' : `${real.length} s of ${file}, over and over`}`);
+print(`recorded: ${real === null ? 'a simulated stack' : `${real.length} s of ${file}, looped`}`);
 print(
-  `cost: ${(hour.cpuMs / 3_600).toFixed(3)} ms of CPU a snapshot, ${corePercent.toFixed(3)} % of a core at one a second`,
+  `cost: ${(hour.cpuMs / 3_600).toFixed(3)} ms of CPU per snapshot, ${corePercent.toFixed(3)} % of a core at one per second`,
 );
 print(
-  `size: ${MB(hour.bytes)} MB an hour, ${MB(day.bytes)} MB a day (${(day.bytes / secondsOfDay).toFixed(0)} bytes a snapshot)`,
+  `size: ${MB(hour.bytes)} MB per hour, ${MB(day.bytes)} MB per day (${(day.bytes / secondsOfDay).toFixed(0)} bytes per snapshot)`,
 );
 print(
-  `a day opened: ${openMs.toFixed(0)} ms; a moment in its middle ${firstMs.toFixed(0)} ms, with its sparklines ${sparksMs.toFixed(0)} ms, with a graph of the day before ${graphMs.toFixed(0)} ms`,
+  `opening one day: ${openMs.toFixed(0)} ms; seeking to its middle ${firstMs.toFixed(0)} ms, with sparklines ${sparksMs.toFixed(0)} ms, with a 24-hour graph ${graphMs.toFixed(0)} ms`,
 );
 const statusMs = timeCommand(['status', '--from', path, '--at', '+12h', '--json']);
-print(`status --from, from start to end of the process: ${statusMs.toFixed(0)} ms`);
+print(`status --from, total run time: ${statusMs.toFixed(0)} ms`);
 const replayMs = timeCommand(['replay', path, '--at', '+12h', '--json']);
-print(`replay --json, likewise: ${replayMs.toFixed(0)} ms`);
+print(`replay --json, total run time: ${replayMs.toFixed(0)} ms`);
 const isWithinLimits =
-  corePercent <= promised.corePercent &&
-  day.bytes < promised.dayMB * 1e6 &&
-  openMs < promised.openMs &&
-  Math.max(statusMs, replayMs) < promised.showMs;
+  corePercent <= limits.corePercent &&
+  day.bytes < limits.dayMB * 1e6 &&
+  openMs < limits.openMs &&
+  Math.max(statusMs, replayMs) < limits.showMs;
 process.exit(isWithinLimits ? 0 : 1);

@@ -41,15 +41,13 @@ const rows = runs.map(({ drill, verdict, healed, systems }, index) => {
   return `| ${[index + 1, drill, verdict, healed ? 'yes' : 'NO', outages.join('; '), megabytes(last), megabytes(most)].join(' | ')} |`;
 });
 process.stdout.write(
-  `${['| # | drill | verdict | healed | outage, lost | MB (RSS) after | most |', '|---|---|---|---|---|---|---|', ...rows].join('\n')}\n`,
+  `${['| # | drill | verdict | healed | downtime, data loss | MB (RSS) after | peak |', '|---|---|---|---|---|---|---|', ...rows].join('\n')}\n`,
 );
 
 const { report } = await status();
 const left = await findDrillLeftovers();
 const wrong = [
-  ...(runs.length === Number(steps)
-    ? []
-    : [`${runs.length} of ${steps} drills came to an end (exit ${code}):\n${stderr}`]),
+  ...(runs.length === Number(steps) ? [] : [`${runs.length} of ${steps} drills finished (exit ${code}):\n${stderr}`]),
   ...runs.flatMap(({ drill, healed, why }) => (healed ? [] : [`${drill} was not healed: ${why}`])),
   ...(report.verdict.level === 'ok' ? [] : [`the stack is ${report.verdict.level}`]),
   ...left.map((what) => `left behind: ${what}`),

@@ -44,7 +44,7 @@ const setups = [
   ['ssh, 200 ms', desk, ['--host', 'ssh://far']],
 ] as const;
 await sleep(20_000); // let the stack settle
-for (const [way, machine, args] of setups) {
+for (const [setup, machine, args] of setups) {
   const starts: Awaited<ReturnType<typeof watch>>[] = [];
   while (starts.length < 5) {
     const start = await watch(machine, args);
@@ -56,17 +56,17 @@ for (const [way, machine, args] of setups) {
     const all = starts.map((start) => Math.round(start[phase]));
     return `${quantile(all, 0.5)} ms (at most ${Math.max(...all)})`;
   });
-  out.log(`${way}: logged in after ${login}; from then first data after ${data}, OK after ${ok}`);
+  out.log(`${setup}: logged in after ${login}; then first data after ${data}, OK after ${ok}`);
 }
 
 const screens = [];
-for (const [way, machine, args] of setups) {
+for (const [setup, machine, args] of setups) {
   const { terminal } = await watch(machine, args);
-  const words = new Set<string>();
+  const falseAlarms = new Set<string>();
   terminal.onDrawn(() => {
-    for (const line of terminal.screen().match(falseAlarmPattern) ?? []) words.add(line);
+    for (const line of terminal.screen().match(falseAlarmPattern) ?? []) falseAlarms.add(line);
   });
-  screens.push({ way, terminal, words });
+  screens.push({ setup, terminal, falseAlarms });
 }
 await sleep(10_000); // wait until the past hour's events are on the timeline
 const events = (screen: string): number => Number(/(\d+) events?/.exec(screen)?.[1]);
@@ -78,15 +78,15 @@ const meters = screens.map((screen) => ({
 const watchedMs = Number(values.minutes) * 60_000;
 await sleep(watchedMs);
 out.table(
-  meters.map(({ way, cpu, words, before, terminal }) => ({
-    way,
+  meters.map(({ setup, cpu, falseAlarms, before, terminal }) => ({
+    setup,
     'CPU with ssh, %': Number(((100 * cpu()) / watchedMs).toFixed(2)),
-    'lines that warn': words.size,
+    'false alarms': falseAlarms.size,
     'new events': events(terminal.screen()) - before,
   })),
 );
-for (const { way, words, before, terminal } of meters) {
-  if (words.size > 0 || events(terminal.screen()) !== before) out.log(way, words, terminal.screen());
+for (const { setup, falseAlarms, before, terminal } of meters) {
+  if (falseAlarms.size > 0 || events(terminal.screen()) !== before) out.log(setup, falseAlarms, terminal.screen());
   terminal.press('q');
 }
 

@@ -97,14 +97,17 @@ for (const service of ['redis1', 'redis2', 'redis3', 'sentinel1', 'sentinel2', '
   for (const { IPAddress } of Object.values(NetworkSettings.Networks)) ips.set(IPAddress, service);
   if (service.startsWith('sentinel')) sentinels.push({ name: service, id: container.id });
 }
-const said = await sentinelLines(docker, sentinels, since, (ip) => ips.get(ip) ?? ip);
+const sentinelLog = await sentinelLines(docker, sentinels, since, (ip) => ips.get(ip) ?? ip);
 engine.end();
-if (listening.exitCode !== null) throw new Error('events --follow has ended by itself: see what it said above');
+if (listening.exitCode !== null) throw new Error('events --follow exited early; see its output above');
 listening.kill('SIGINT');
 
 const events = lines().filter(({ seenAt }) => Date.parse(seenAt) >= since);
 if (process.env.PAWS_BENCH_OUT !== undefined) {
-  writeFileSync(process.env.PAWS_BENCH_OUT, JSON.stringify({ events, engine: engine.facts, changes, said }, null, 1));
+  writeFileSync(
+    process.env.PAWS_BENCH_OUT,
+    JSON.stringify({ events, engine: engine.facts, changes, sentinelLog }, null, 1),
+  );
 }
 
 /** Lists a topic's successive values. Skips null, which polls report for an unreachable member, and the return from it. */
@@ -166,15 +169,15 @@ const rows: readonly [what: string, expected: readonly string[], seen: readonly 
     timelinesOf(changes, before.patroni?.timeline ?? 0),
     events.flatMap(({ text: words }) => /(?:timeline|TL) \d+ ?→ ?(\d+)/.exec(words)?.[1] ?? []),
   ],
-  ['masters (+switch-master)', switchesOf(said), topicValues('redis.master', before.redis?.master)],
+  ['masters (+switch-master)', switchesOf(sentinelLog), topicValues('redis.master', before.redis?.master)],
   [
     's_down of the master',
-    downTransitionsOf(said, 'sdown').filter((one) => one.startsWith('+')),
+    downTransitionsOf(sentinelLog, 'sdown').filter((one) => one.startsWith('+')),
     flagged('sdown').filter((one) => one.startsWith('+')),
   ],
   [
     'o_down of the master',
-    downTransitionsOf(said, 'odown').filter((one) => one.startsWith('+')),
+    downTransitionsOf(sentinelLog, 'odown').filter((one) => one.startsWith('+')),
     flagged('odown').filter((one) => one.startsWith('+')),
   ],
 ];

@@ -32,8 +32,7 @@ export function readAsciicast(text: string): Asciicast {
   const [first = '', ...rest] = text.trimEnd().split('\n');
   const header = JSON.parse(first) as { version?: number; width?: number; height?: number; title?: string };
   const { version, width: columns, height: rows, title = '' } = header;
-  if (version !== 2 || columns === undefined || rows === undefined)
-    throw new Error('this is no asciicast of version 2');
+  if (version !== 2 || columns === undefined || rows === undefined) throw new Error('not an asciicast of version 2');
   const events = rest.flatMap((line): CastEvent[] => {
     const [at, kind, data] = JSON.parse(line) as [number, string, string];
     return kind === 'o' || kind === 'm' ? [{ at, kind, text: data }] : [];

@@ -55,10 +55,8 @@ async function makeGif(path: string): Promise<void> {
 }
 
 async function makeCast(path: string): Promise<void> {
-  const breakSomething = () => run(['drill', 'redis-master-kill', '--yes'], 120_000);
-  const cast = await recordScenario('paws-top: a walk through its screens', (stage) =>
-    walkThrough(stage, breakSomething),
-  );
+  const injectFault = () => run(['drill', 'redis-master-kill', '--yes'], 120_000);
+  const cast = await recordScenario('paws-top: a tour of its screens', (stage) => walkThrough(stage, injectFault));
   const text = writeAsciicast(toEditedCast(cast));
   await writeFile(path, text);
   log(`${path}: ${(text.length / 1e6).toFixed(2)} MB`);
@@ -107,5 +105,5 @@ function refuseSecrets({ events }: Asciicast): void {
   const secrets = existsSync(file) ? Object.entries(parseEnv(readFileSync(file, 'utf8'))) : [];
   const shown = events.map(({ text }) => text).join('');
   const found = secrets.filter(([, secret]) => secret !== undefined && shown.includes(secret)).map(([name]) => name);
-  if (found.length > 0) throw new Error(`${found.join(', ')} would be seen; nothing was written`);
+  if (found.length > 0) throw new Error(`${found.join(', ')} would be visible in the recording; nothing was written`);
 }

@@ -38,7 +38,7 @@ export function readGif(data: Uint8Array) {
       at += 11;
       const packed = blocks();
       frames.push({ box, delayMs, pixels: () => decompressLzw(packed, bits) });
-    } else throw new Error(`no block of a GIF begins with ${kind}, at ${at} of ${data.length}`);
+    } else throw new Error(`unknown GIF block type ${kind} at byte ${at} of ${data.length}`);
   }
   return { version: text(0, 6), width: word(6), height: word(8), loops, frames };
 }
@@ -54,7 +54,7 @@ function decompressLzw(data: Uint8Array, bits: number): Uint8Array {
     let code = 0;
     for (let bit = 0; bit < size; bit++, position++) {
       const byte = data[position >> 3];
-      if (byte === undefined) throw new Error('the picture ends in the midst of a code');
+      if (byte === undefined) throw new Error('the image data ends in the middle of a code');
       code |= ((byte >> (position & 7)) & 1) << bit;
     }
     if (code === clear + 1) return Uint8Array.from(out);
@@ -71,7 +71,7 @@ function decompressLzw(data: Uint8Array, bits: number): Uint8Array {
       found ??= learned;
       if (table.length === 1 << size && size < 12) size++;
     }
-    if (found === undefined) throw new Error(`code ${code} is not known yet`);
+    if (found === undefined) throw new Error(`undefined LZW code ${code}`);
     for (const pixel of found) out.push(pixel);
     before = found;
   }

@@ -14,7 +14,7 @@ type Box = { readonly left: number; readonly top: number; readonly width: number
  */
 export function writeGif(frames: readonly GifFrame[], palette: readonly number[]): Uint8Array {
   const [first] = frames;
-  if (first === undefined) throw new Error('a GIF has at least one frame');
+  if (first === undefined) throw new Error('a GIF requires at least one frame');
   const { width, height } = first.picture;
   const parts: Uint8Array[] = [
     Buffer.from('GIF89a'),
@@ -41,7 +41,7 @@ const word = (value: number): [number, number] => [value & 0xff, value >> 8];
 
 function colours(palette: readonly number[]): Uint8Array {
   if (palette.length > transparentIndex)
-    throw new Error(`${palette.length} colours; a GIF takes ${transparentIndex} beside "unchanged"`);
+    throw new Error(`the palette has ${palette.length} colours, but the limit is ${transparentIndex}`);
   const table = new Uint8Array(256 * 3);
   for (const [index, colour] of palette.entries()) {
     table.set([colour >> 16, (colour >> 8) & 0xff, colour & 0xff], index * 3);

@@ -17,44 +17,44 @@ export async function leaderKill(stage: Stage): Promise<void> {
   await type('leader-kill');
   await waitFor(new RegExp(`── ${drill} ─`));
   await press('Enter', /\byes │/, 15_000);
-  cue('say What is expected, before anything happens');
+  cue('say The plan predicts the downtime before anything happens');
   cue('hold 2500');
   await press('Enter', /Type patroni\d and press Enter/);
   const target = /Type (patroni\d) and press Enter/.exec(screen())?.[1] ?? '';
-  cue('say Nothing is broken by a single key: the name is typed');
+  cue('say Type the member name to confirm');
   await type(target);
   cue('hold 900');
   await press('Enter', new RegExp(`Drill ── ${drill}`));
-  cue('say Writes go on and are counted');
+  cue('say Test writes run throughout the drill');
   cue('speed 2');
   await waitFor(/ recovering · \d+\.\d s since the fault/, 30_000);
   cue('speed 1');
-  cue(`say ${target} is dead`);
+  cue(`say ${target} has been killed`);
   await waitFor(/ recovering · [2-9]\.\d s since the fault/, 30_000);
 
   await press('Esc', /1 (▲ )?Containers/);
-  cue(`say Nobody takes writes until the lease of ${target} has ended`);
+  cue(`say No member accepts writes until the lease of ${target} expires`);
   await watch(3);
   cue('speed 5');
   await waitFor(/ 1[0-9] s +cpu|drill \S+ 1[0-9] s/, 30_000);
   await press('!', new RegExp(`Drill ── ${drill}`));
   await waitFor(/etcd +patroni\d holds the leader key/, 60_000);
   cue('speed 2');
-  cue('say Another one leads, and writes go through');
+  cue('say A new leader is elected, and writes resume');
   await waitFor(/ (PASSED|FAILED|INCONCLUSIVE) · /, 90_000);
   if (!/ PASSED · /.test(screen())) throw new Error(`the drill did not pass:\n${screen()}`);
   await waitFor(/App +● http\S+ answered again after/);
   cue('speed 1');
-  cue('say The report: how long database and application were out, and what was lost');
+  cue('say The report: database and application downtime, and data loss');
   cue('hold 5000');
 
   await press('Esc', /Break something|1 (▲ )?Containers/);
   if (/Break something/.test(screen())) await press('Esc', /1 (▲ )?Containers/);
-  cue('say Back at the overview: all well, and a timeline');
+  cue('say Back at the overview: the stack is healthy again');
   await waitFor(isAllHealthy, 30_000);
   cue('hold 2500');
   await press('v', /╭Events ── [\s\S]*● patroni/);
-  cue('say What happened: every event, and the incident they make');
+  cue('say The timeline shows every event and sums up the incident');
   cue('hold 5000');
 }
 

@@ -18,7 +18,7 @@ export const chapters = [
  * A tour of the main screens on a healthy stack, without captions. One fault is injected before the tour starts, so
  * that there is history to show.
  */
-export async function walkThrough(stage: Stage, breakSomething: () => Promise<void>): Promise<void> {
+export async function walkThrough(stage: Stage, injectFault: () => Promise<void>): Promise<void> {
   const { cue, press, type, watch, waitFor, screen } = stage;
   const chapter = (name: (typeof chapters)[number]) => cue(`chapter ${name}`);
   const overview = (shown: string) => !/ PAST /.test(shown) && / OK .*╭1 Containers.*5 Timeline.* q quit/s.test(shown);
@@ -33,7 +33,7 @@ export async function walkThrough(stage: Stage, breakSomething: () => Promise<vo
   };
 
   await waitFor((shown) => overview(shown) && /patroni\d ★ +leader +running/.test(shown), 30_000);
-  await breakSomething();
+  await injectFault();
   await waitFor(overview, 60_000);
   cue('cut');
   chapter('overview');

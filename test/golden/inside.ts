@@ -68,7 +68,7 @@ const drilling: DrillRunner = {
   plan: (drill, seen) => planDrill(drill, seen, { ...emptyDrillFacts, netem: true }),
   facts: () => emptyDrillFacts,
   refresh: async () => {},
-  run: () => Promise.reject(new Error('nothing is broken here')),
+  run: () => Promise.reject(new Error('the golden tests do not run drills')),
 };
 
 /** Returns the output of `drill ID --dry-run` for the given `ids`, or for all drills available on this stack. */

@@ -39,7 +39,7 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
     });
     const seen = (): StackState => {
       const now = means.seen();
-      if (now === null) throw new Error('nothing is seen');
+      if (now === null) throw new Error('the stack state is not available');
       return now;
     };
     return use({
@@ -48,7 +48,7 @@ export async function withActions<T>(use: (acting: ActionDriver) => Promise<T>, 
       until: (fulfilled, what) => means.until(fulfilled, { deadlineMs: 60_000, what }),
       async act(id, { on, input = '', choice } = {}) {
         const action = actions.list().find((one) => one.id === id);
-        if (action === undefined) throw new Error(`no action is called ${id}`);
+        if (action === undefined) throw new Error(`unknown action "${id}"`);
         const targets = [targetOf(action, on ?? null, seen())];
         // Retry, because one late response from a member can briefly block some actions.
         const preview = await eventually(async () => {

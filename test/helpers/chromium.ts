@@ -14,7 +14,8 @@ export function ensureChromium(): string {
     execFileSync('apt-get', ['install', '-y', '-q', 'chromium'], { stdio: 'ignore', env });
   }
   const name = found();
-  if (name === undefined) throw new Error('no Chromium is installed, and only root on Debian gets it by itself');
+  if (name === undefined)
+    throw new Error('Chromium is not installed; installing it automatically requires root on Debian');
   return name;
 }
 
@@ -61,7 +62,7 @@ export async function openPage(browser: string, url: string): Promise<Page> {
   >();
   const listeners = new Set<(message: DevToolsMessage) => void>();
   void ended.then(() => {
-    for (const { reject } of waiting.values()) reject(new Error('Chromium ended'));
+    for (const { reject } of waiting.values()) reject(new Error('Chromium exited'));
   });
 
   let buffered = '';

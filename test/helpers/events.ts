@@ -9,6 +9,7 @@ export const eventOf = (overrides: Partial<StackEvent>): StackEvent => ({
   by: null,
   subject: null,
   level: 'info',
+  code: 'monitor.test',
   text: '',
   fact: null,
   ...overrides,

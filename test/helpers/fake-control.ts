@@ -1,7 +1,7 @@
 import type { ContainerControl } from '../../source/engine/types.ts';
 
 const refuse = async (): Promise<never> => {
-  throw new Error('nothing here may change a container');
+  throw new Error('this test must not change a container');
 };
 
 /** Rejects every call. For tests that must not change containers. */

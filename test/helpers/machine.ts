@@ -60,7 +60,7 @@ async function spawnUntilStdinCloses(
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'inherit'], detached: true, env: plainEnvironment() });
   const exited = once(child, 'exit');
   const ready = await Promise.race([once(child.stdout, 'data').then(() => true), exited.then(() => false)]);
-  if (!ready) throw new Error(`${command} ${args.join(' ')} ended at once: machines need root on Linux`);
+  if (!ready) throw new Error(`${command} ${args.join(' ')} exited immediately: test machines require root on Linux`);
   const end = async (): Promise<void> => {
     child.stdin.end();
     await exited;

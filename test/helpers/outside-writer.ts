@@ -129,7 +129,7 @@ function onPrimary<T>({ postgresPorts, secrets }: WriterConfig, use: (client: pg
       await client.connect();
       try {
         const { rows } = await client.query('show transaction_read_only');
-        if (rows[0].transaction_read_only !== 'off') throw new Error(`the Postgres on ${port} is no primary`);
+        if (rows[0].transaction_read_only !== 'off') throw new Error(`PostgreSQL on port ${port} is not a primary`);
         return await use(client);
       } finally {
         await client.end();
@@ -146,7 +146,7 @@ function onMaster<T>({ redisPorts, secrets }: WriterConfig, use: (client: Redis)
       try {
         await client.connect();
         const [role] = (await client.role()) as [string];
-        if (role !== 'master') throw new Error(`the Redis on ${port} is no master`);
+        if (role !== 'master') throw new Error(`Redis on port ${port} is not a master`);
         return await use(client);
       } finally {
         client.disconnect();

@@ -189,7 +189,7 @@ export function openTerminal(options: TerminalOptions = {}): PtyTerminal {
       void exit.then(({ code, signal }) => {
         if (!listeners.has(checkScreen)) return;
         end();
-        reject(new Error(`ended with ${signal ?? code} before it showed ${condition}\n${screenOf.text()}`));
+        reject(new Error(`exited with ${signal ?? code} before it showed ${condition}\n${screenOf.text()}`));
       });
     });
 

@@ -66,7 +66,7 @@ export function openVerifiedRecording({ file, served: all }: RecordingProcess): 
   expect(to - from).toBeGreaterThan(5_000);
   const reportAt = (at: number): Report => {
     const snapshot = past.snapshotAt(at);
-    if (snapshot === null) throw new Error(`nothing at ${at}`);
+    if (snapshot === null) throw new Error(`no snapshot at ${at}`);
     return assess(snapshot);
   };
   const different: number[] = [];

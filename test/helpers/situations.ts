@@ -116,7 +116,7 @@ export const stopped =
         ...reading,
         status: 'absent',
         at: at - agoMs,
-        problem: problem('not-running', 'its container does not run'),
+        problem: problem('not-running', 'its container is not running'),
       })),
     );
 
@@ -150,7 +150,7 @@ export const refusing = (member: string): Modifier =>
   readings(member, (reading) => ({
     ...reading,
     status: 'failed',
-    problem: problem('refused', 'nobody listens on 127.0.0.1'),
+    problem: problem('refused', 'connection refused'),
   }));
 
 /** The member has just started and has never responded. Its health status is `starting`. */
@@ -166,7 +166,7 @@ export const starting =
         status: 'failed',
         at: null,
         tookMs: null,
-        problem: problem('refused', 'nobody listens yet'),
+        problem: problem('refused', 'connection refused'),
       })),
     );
 

@@ -26,15 +26,15 @@ export async function status(stack = project): Promise<{ code: number | null; re
   }
 }
 
-/** Matches the transient reasons caused by slow responses. */
-const transientReason = /(has|have) (not|never) (answered|been asked)/;
+/** Matches the codes of the transient reasons that slow responses cause. */
+const transientCode = /\.member-(unresponsive|not-polled)$/;
 
 /** Asserts that `status` reports a healthy stack. It retries only for slow responses on a busy machine. */
 export async function okReport(stack = project): Promise<Report> {
   const report = await eventually(async () => {
     const { report: now } = await status(stack);
     const { reasons } = now.verdict;
-    return reasons.length > 0 && reasons.every(({ text }) => transientReason.test(text)) ? null : now;
+    return reasons.length > 0 && reasons.every(({ code }) => transientCode.test(code)) ? null : now;
   }, 10_000);
   expect(report.verdict).toEqual({ level: 'ok', reasons: [] });
   return report;
@@ -198,7 +198,7 @@ export async function engineEvents(service: string) {
         };
         const timer = setTimeout(() => {
           waiting.delete(checkEvents);
-          reject(new Error(`not within ${timeoutMs} ms: the engine's word of ${action}`));
+          reject(new Error(`not within ${timeoutMs} ms: the engine's ${action} event`));
         }, timeoutMs);
         waiting.add(checkEvents);
         checkEvents();

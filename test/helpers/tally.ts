@@ -15,7 +15,7 @@ export const tally: Reporter = {
     const flaky = tests
       .filter((test) => test.diagnostic()?.flaky === true)
       .map((test) => `  ${test.fullName}\n    ${test.result().errors?.[0]?.message.slice(0, 4_000) ?? ''}\n`);
-    if (flaky.length > 0) process.stdout.write(`\nPassed only when tried once more:\n${flaky.join('')}`);
+    if (flaky.length > 0) process.stdout.write(`\nPassed only on retry:\n${flaky.join('')}`);
     const seconds = Math.round((Date.now() - began) / 1_000);
     process.stdout.write(
       `\n${Math.floor(seconds / 60)} min ${seconds % 60} s on ${availableParallelism()} cores\nTests: ${count('passed')} passed, ${count('failed') + unloaded} failed, ${count('skipped')} skipped\n`,

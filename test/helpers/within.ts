@@ -11,7 +11,7 @@ const maxSlowdown = 6;
  * misses that limit too is retried once before it fails (see vitest.config.ts).
  */
 export function expectWithinMs(tookMs: number | null | undefined, limitMs: number): void {
-  if (typeof tookMs !== 'number') throw new Error('it never happened, so it took no time');
+  if (typeof tookMs !== 'number') throw new Error('no duration was measured: the expected event never happened');
   if (tookMs <= limitMs) return;
   const startMs = Math.min(...Array.from({ length: 3 }, nodeStart));
   const slowness = Math.min(maxSlowdown, Math.max(1, startMs / baselineStartMs));

@@ -8,7 +8,7 @@ const healthyReport = report(h.healthySnapshot());
 const degradedReport = report(h.having(h.healthySnapshot(), h.stopped('redis2')));
 const intervalMs = 1_000;
 
-describe('attention', () => {
+describe('adaptive polling', () => {
   test('fast polling starts when a verdict changes, and ends 2 s after the stack is healthy', () => {
     const polling = createAdaptivePolling();
     polling.look(healthyReport, 0);
@@ -79,7 +79,7 @@ test('reports that differ only in metrics have the same fingerprint, but a stopp
   expect(reportFingerprint(degradedReport)).not.toBe(reportFingerprint(healthyReport));
 });
 
-describe('rounds', () => {
+describe('the poll scheduler', () => {
   beforeEach(() => {
     vi.useFakeTimers();
     return () => vi.useRealTimers();

@@ -93,8 +93,8 @@ test('a container that could not be inspected for the listing is inspected again
 });
 
 test.each([
-  ['a restart that was given up', details('a', 'restarting'), details('a', 'exited')],
-  ['checks that fail after a pause', healthOf('starting'), healthOf('unhealthy')],
+  ['the engine gives up restarting', details('a', 'restarting'), details('a', 'exited')],
+  ['health checks fail after a pause', healthOf('starting'), healthOf('unhealthy')],
 ])('a change without an engine event is detected: %s', async (_, before, after) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());

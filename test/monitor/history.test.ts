@@ -12,7 +12,7 @@ import { expectWithinMs } from '../helpers/within.ts';
 
 const healthy = report(healthySnapshot());
 const first = healthy.containers[0];
-if (first === undefined) throw new Error('the healthy stack has containers');
+if (first === undefined) throw new Error('the healthy stack must have containers');
 const key = `cpu:${first.name}`;
 const [second, minute, hour] = [1_000, 60_000, 3_600_000];
 

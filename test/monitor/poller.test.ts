@@ -45,7 +45,7 @@ test('a probe that failed to open is opened again on the next poll', async () =>
   const poller = createPoller<string>(
     async () => {
       tries += 1;
-      if (tries === 1) throw new StackError('refused', 'nobody listens');
+      if (tries === 1) throw new StackError('refused', 'connection refused');
       return { ask: async () => 'back', close: () => {} };
     },
     () => 0,

@@ -48,7 +48,7 @@ export function recorderAt(path: string, options: Partial<RecorderOptions> = {})
   const history = createHistory();
   let events: readonly StackEvent[] = [];
   const recorder: SessionRecorder = startRecorder({
-    ...{ path, store, now: () => now, version: '0.0.0', onEnd: (error) => expectNoEnd(error) },
+    ...{ path, store, now: () => now, version: '0.0.0', onEnd: rethrow },
     ...options,
   });
   onTestFinished(() => recorder.stop());
@@ -63,7 +63,7 @@ export function recorderAt(path: string, options: Partial<RecorderOptions> = {})
   };
 }
 
-function expectNoEnd(error: Error): never {
+function rethrow(error: Error): never {
   throw error;
 }
 

@@ -5,7 +5,7 @@ import { requestTimesOf } from '../../source/monitor/request-times.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 const leader = (value: string | null): EventInput => ({
-  ...{ at: now, source: 'patroni', subject: value, level: 'info', text: `${value ?? 'nobody'} leads` },
+  ...{ at: now, source: 'patroni', subject: value, level: 'info', text: `${value ?? 'no member'} leads` },
   fact: { topic: 'patroni.leader', value },
 });
 
@@ -27,5 +27,5 @@ test('a Patroni response just after a key change may be stale, so it is logged o
   expect(log.events.map(({ text }) => text)).toEqual(['patroni2 leads']);
 
   poll(5_000, leader(null));
-  expect(log.events.map(({ text }) => text)).toEqual(['patroni2 leads', 'nobody leads']);
+  expect(log.events.map(({ text }) => text)).toEqual(['patroni2 leads', 'no member leads']);
 });

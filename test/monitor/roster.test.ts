@@ -35,7 +35,7 @@ test('a member keeps its last address until another member takes it, even if its
 test('a member whose container is gone stays in its cluster', () => {
   const first = found({ redis1: ['redis1'] });
   const [firstAccess] = first.access;
-  if (firstAccess === undefined) throw new Error('nobody was found');
+  if (firstAccess === undefined) throw new Error('no member was discovered');
   const member = { ...firstAccess.member, cluster: 'users', keptBy: ['etcd2'] };
   const before = { access: [{ ...firstAccess, member }], topology: { ...first.topology, members: [member] } };
   const missing = first.topology.containers.map((container) => ({ ...container, id: '', state: 'missing' as const }));

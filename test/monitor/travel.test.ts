@@ -41,9 +41,9 @@ function travelling(
     store.publish(view);
   };
   const travel = createTimeTravel({ store, past: pastOf(snapshots) });
-  let told = 0;
+  let notifications = 0;
   const unsubscribe = travel.store.subscribe(() => {
-    told += 1;
+    notifications += 1;
   });
   const latest = snapshots.at(-1);
   if (latest !== undefined) publish(latest);
@@ -51,7 +51,7 @@ function travelling(
     travel,
     store,
     unsubscribe,
-    told: () => told,
+    notifications: () => notifications,
     /** The position in seconds after the first snapshot; null in the live view. */
     at: () => {
       const { at } = travel.position();
@@ -66,11 +66,11 @@ function travelling(
 }
 
 test("the live view shows the monitor's current state and notifies on every update", () => {
-  const { travel, take, told, at, store } = travelling(everySecond(3));
-  expect([at(), told(), travel.position().moves]).toEqual([null, 1, true]);
+  const { travel, take, notifications, at, store } = travelling(everySecond(3));
+  expect([at(), notifications(), travel.position().moves]).toEqual([null, 1, true]);
   take(taken(4));
   expect(travel.store.get()).toBe(store.get());
-  expect(told()).toBe(2);
+  expect(notifications()).toBe(2);
 });
 
 describe('by second', () => {
@@ -89,11 +89,11 @@ describe('by second', () => {
   });
 
   test('does not step back past the first snapshot', () => {
-    const { travel, at, told } = travelling(everySecond(1));
+    const { travel, at, notifications } = travelling(everySecond(1));
     travel.step('second', -1);
-    expect([at(), told()]).toEqual([0, 2]);
+    expect([at(), notifications()]).toEqual([0, 2]);
     travel.step('second', -1);
-    expect([at(), told()]).toEqual([0, 2]);
+    expect([at(), notifications()]).toEqual([0, 2]);
   });
 
   test('steps ten seconds where only every tenth snapshot is kept', () => {
@@ -116,14 +116,14 @@ describe('by second', () => {
 });
 
 test('live updates cause no notifications while viewing the past, and appear on return to the live view', () => {
-  const { travel, take, told, shown } = travelling(everySecond(3));
+  const { travel, take, notifications, shown } = travelling(everySecond(3));
   travel.step('second', -1);
-  const [before, view] = [told(), travel.store.get()];
+  const [before, view] = [notifications(), travel.store.get()];
   take(taken(4));
   take(taken(5));
-  expect([told(), travel.store.get()]).toEqual([before, view]);
+  expect([notifications(), travel.store.get()]).toEqual([before, view]);
   travel.toNow();
-  expect([told(), shown()]).toEqual([before + 1, 5]);
+  expect([notifications(), shown()]).toEqual([before + 1, 5]);
 });
 
 test('stepping by event or incident lands on the first snapshot that shows its effect', () => {
@@ -172,10 +172,10 @@ test('a time outside the stored range goes to the nearest snapshot', () => {
 });
 
 test('an unsubscribed listener is not notified', () => {
-  const { travel, told, unsubscribe, take } = travelling(everySecond(2));
-  const before = told();
+  const { travel, notifications, unsubscribe, take } = travelling(everySecond(2));
+  const before = notifications();
   unsubscribe();
   take(taken(3));
   travel.step('second', -1);
-  expect(told()).toBe(before);
+  expect(notifications()).toBe(before);
 });

@@ -39,7 +39,7 @@ async function killedWhen(profile: string, condition: () => Promise<boolean>): P
   );
   await eventually(async () => (child.exitCode !== null || (await condition()) ? true : null), 60_000);
   child.kill('SIGKILL');
-  expect({ ...(await ended), said: stderrText }).toEqual({ code: null, signal: 'SIGKILL', said: stderrText });
+  expect({ ...(await ended), stderrText }).toEqual({ code: null, signal: 'SIGKILL', stderrText });
 }
 
 const exists = async (service: string): Promise<boolean> => {

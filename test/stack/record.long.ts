@@ -23,25 +23,25 @@ type StatusSample = { readonly begun: number; readonly ended: number; readonly r
 /** Records the drill with a process that is then killed with SIGKILL, and collects `status` samples meanwhile. */
 async function recordedDrill(): Promise<{
   readonly recorder: RecordingProcess;
-  readonly looks: readonly StatusSample[];
+  readonly samples: readonly StatusSample[];
   readonly reports: readonly unknown[];
 }> {
   const recorder = await startRecording();
-  const looks: StatusSample[] = [await takeStableSample(recorder.served)];
+  const samples: StatusSample[] = [await takeStableSample(recorder.served)];
   const drill = startDrill([id, ...more, '--yes', '--json'], drillTimeoutMs);
   let over = false;
   void drill.finished.finally(() => {
     over = true;
   });
   while (!over) {
-    looks.push(await takeSample());
+    samples.push(await takeSample());
     await pause(3_000);
   }
   const reports = reportsOf((await drill.finished).stdout);
-  looks.push(await takeStableSample(recorder.served));
+  samples.push(await takeStableSample(recorder.served));
   await eventually(() => readRecordingSoFar(recorder.file).drills.length >= reports.length || null, 10_000);
   await recorder.kill();
-  return { recorder, looks, reports };
+  return { recorder, samples, reports };
 }
 
 function reportsOf(stdout: string): readonly unknown[] {
@@ -113,7 +113,7 @@ function essentials({ stack, verdict, containers, etcd, patroni, redis, sentinel
 test('each second of a killed recording matches what the monitor served and what status reported', {
   timeout: drillTimeoutMs + 60_000,
 }, async () => {
-  const { recorder, looks, reports } = await recordedDrill();
+  const { recorder, samples, reports } = await recordedDrill();
   const { recording, reportAt } = openVerifiedRecording(recorder);
   const { from, to } = recording.past.range ?? { from: 0, to: 0 };
   expect(recording.drills).toEqual(reports);
@@ -121,7 +121,7 @@ test('each second of a killed recording matches what the monitor served and what
   // A sample can only be compared if nothing changed around it.
   const served = recorder.served();
   let compared = 0;
-  for (const sample of looks) {
+  for (const sample of samples) {
     const around = servedAround(sample, served);
     if (around.size !== 1 || !allAnswered(sample.report)) continue;
     expect([...around]).toEqual([comparableText(sample.report)]);
@@ -138,6 +138,6 @@ test('each second of a killed recording matches what the monitor served and what
   const output = await runCli(['drill', '--history', '--from', recorder.file]);
   expect([output.code, output.stderr]).toEqual([0, '']);
   process.stdout.write(
-    `  ${Math.round((to - from) / 1_000)} s recorded, ${served.length} views, ${recording.events.length} events, ${looks.length} looks of others, ${compared} in quiet\n`,
+    `  ${Math.round((to - from) / 1_000)} s recorded, ${served.length} views, ${recording.events.length} events, ${samples.length} status samples, ${compared} compared\n`,
   );
 });
