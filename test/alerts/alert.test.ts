@@ -1,6 +1,8 @@
 import { expect, test } from 'vitest';
+import { type Alert, updateAlerts } from '../../source/alerts/alert.ts';
+import { toAlertMessage } from '../../source/alerts/message.ts';
 import { engineLost, leaderless, noLeader, silent, stopped } from '../helpers/snapshots.ts';
-import { messagesOf, type Scene } from './story.ts';
+import { messagesOf, type Scene, viewsOf } from './story.ts';
 
 const summarize = (...scenes: readonly Scene[]): string[] =>
   messagesOf(...scenes).map(({ event, level, systems }) => `${event} ${level} ${systems}`);
@@ -8,18 +10,9 @@ const noQuorum = [stopped('etcd1'), stopped('etcd3'), leaderless('etcd2')];
 
 test('a killed leader produces two alerts: one with the cause and one with the downtime', () => {
   const messages = messagesOf([22, stopped('patroni2'), noLeader], [20]);
-  expect(messages.map(({ title, text }) => `${title}\n${text}`)).toMatchInlineSnapshot(`
-    [
-      "paws: down – patroni2 killed
-    no leader: nobody holds the leader key, so nothing can be written
-    patroni2 (replica) is stopped (exit 137)
-    patroni: 5 s without a writable primary so far
-    Began 2026-01-15 21:04:12 UTC; concerns patroni2, patroni1 and patroni3.",
-      "paws: patroni ok again after 22 s – patroni2 killed
-    patroni: 22 s without a writable primary
-    Began 2026-01-15 21:04:12 UTC; concerns patroni2, patroni1 and patroni3.",
-    ]
-  `);
+  expect(messages.map(({ title, text }) => `${title}\n${text}`)).toMatchSnapshot();
+  const codes = { causeCode: 'container.killed', reasonCodes: ['patroni.no-leader', 'patroni.member-down'] };
+  expect(messages).toMatchObject([codes, codes]);
   expect(new Set(messages.map(({ incident }) => incident)).size).toBe(1);
 });
 
@@ -32,10 +25,10 @@ test('a flapping member produces a single alert', () => {
 });
 
 test('one slow response sends no alert, but repeated ones do', () => {
-  const late: Scene[] = [[2, silent('redis3')], [5]];
-  expect(summarize(...late, [30])).toEqual([]);
-  expect(messagesOf(...late, [6, stopped('redis2')])).toMatchObject([{ durationMs: 5_000, members: ['redis2'] }]);
-  expect(summarize(...late, ...late, ...late, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
+  const slow: Scene[] = [[2, silent('redis3')], [5]];
+  expect(summarize(...slow, [30])).toEqual([]);
+  expect(messagesOf(...slow, [6, stopped('redis2')])).toMatchObject([{ durationMs: 5_000, members: ['redis2'] }]);
+  expect(summarize(...slow, ...slow, ...slow, [30])).toEqual(['opened degraded redis', 'closed ok redis']);
 });
 
 test('a cascading failure joins the alert of its root cause', () => {
@@ -75,12 +68,17 @@ test('an alert keeps its cause and start time across a restart of paws-top', () 
 
 test('an alert that ended during a monitoring gap is closed and mentions the gap', () => {
   const [, closed] = messagesOf([8, stopped('redis3')], { away: 599 }, [20]);
-  expect(closed?.text).toContain('Nobody watched for 10 min 0 s');
+  expect(closed).toMatchObject({ event: 'closed', unwatchedMs: 600_000, text: expect.stringContaining('10 min 0 s') });
 });
 
 test('a problem that predates startup is reported by its reason', () => {
   expect(messagesOf({ away: 0 }, [6, stopped('redis3')])).toMatchObject([
-    { cause: null, title: expect.stringMatching(/degraded – redis3.* is stopped/) },
+    {
+      cause: null,
+      causeCode: null,
+      reasonCodes: ['redis.member-down'],
+      title: expect.stringContaining('degraded – redis3'),
+    },
   ]);
 });
 
@@ -88,7 +86,19 @@ test('without a cause, the text does not repeat the title, and the closing title
   const [opened, closed] = messagesOf({ away: 0 }, [22, noLeader], [20]);
   expect(opened).toMatchObject({ cause: null, title: `paws: down – ${opened?.reasons[0]}` });
   expect(opened?.text).not.toContain('no leader');
-  expect(closed?.title).toMatch(/^paws: patroni ok again after \d+ s \(was: no leader\)$/);
+  expect(closed?.title).toMatch(/^paws: patroni recovered after \d+ s \(was: no leader\)$/);
+});
+
+test('an alert saved by a version without codes is still closed', () => {
+  const views = [...viewsOf([6, stopped('redis3')], [20])];
+  let alerts: readonly Alert[] = [];
+  const messages = views.flatMap((view) => {
+    const saved = JSON.parse(JSON.stringify(alerts, (key, value) => (key === 'reasonCodes' ? undefined : value)));
+    const next = updateAlerts(saved, view, view.at);
+    alerts = next.alerts;
+    return next.news.map((notification) => toAlertMessage(notification, 'paws'));
+  });
+  expect(messages.at(-1)).toMatchObject({ event: 'closed', reasons: [expect.any(String)], reasonCodes: [] });
 });
 
 test('losing the engine does not close open alerts', () => {

@@ -16,7 +16,7 @@ test('only one of two processes sends alerts; when it is killed, the UI takes ov
   onTestFinished(screen.close);
   await screen.waitFor(/● OK/, 30_000);
   screen.press('v');
-  await screen.waitFor((text) => /watching/.test(text) && /notifies it already/.test(text), 30_000);
+  await screen.waitFor((text) => /watching/.test(text) && /already sending/.test(text), 30_000);
 
   const undo = await injectFaultForTest('kill', replica);
   await eventually(() => (replicaAlerts().length > 0 && metrics.said().includes('webhook: sent')) || null, 30_000);

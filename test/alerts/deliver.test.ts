@@ -24,14 +24,14 @@ function newPath(): string {
 }
 
 async function outboxFor(receiver: Receiver, { path = newPath(), deadlineMs = attempt.deadlineMs } = {}) {
-  const said: string[] = [];
+  const logged: string[] = [];
   const outbox = await openOutbox({
     path,
     send: (message, onHanded) => deliver(receiver, message, { ...attempt, deadlineMs, onHanded }),
-    say: (text) => said.push(text),
+    say: (text) => logged.push(text),
   });
   onTestFinished(outbox.close);
-  return { ...outbox, path, said, queued: (): AlertMessage[] => JSON.parse(readFileSync(path, 'utf8')).queue };
+  return { ...outbox, path, logged, queued: (): AlertMessage[] => JSON.parse(readFileSync(path, 'utf8')).queue };
 }
 
 test('names and reasons arrive as plain text at every service', async () => {
@@ -59,29 +59,29 @@ test('a command gets the message on stdin and in variables, and is retried after
     deliver({ kind: 'command', command }, opened, { ...attempt, deadlineMs });
   expect(await run(`{ cat; printf %s "$PAWS_TITLE"; } > ${path}`)).toBeNull();
   expect(readFileSync(path, 'utf8')).toBe(`${JSON.stringify(opened)}\n${opened.title}`);
-  expect(await run('exit 3')).toEqual({ why: 'exit 3', again: true });
+  expect(await run('exit 3')).toEqual({ why: expect.stringMatching(/^exit.* 3$/), again: true });
   expect(await run('sleep 60', 100)).toMatchObject({ again: false });
 });
 
 test('HTTP 500 is retried with backoff, and message order is preserved', async () => {
   const receiver = await openReceiver((response, count) => response.writeHead(count < 3 ? 500 : 204).end());
-  const { keep, said } = await outboxFor(webhook(receiver));
+  const { keep, logged } = await outboxFor(webhook(receiver));
   keep([], messages);
   await expect
-    .poll(() => said)
-    .toEqual(['HTTP 500; its messages wait', `sent: ${opened.title}`, `sent: ${closed.title}`]);
+    .poll(() => logged)
+    .toEqual([expect.stringMatching(/^HTTP 500.*queued/), `sent: ${opened.title}`, `sent: ${closed.title}`]);
   expect(receiver.messages()).toEqual([opened, opened, opened, closed]);
   const [, second = 0, third = 0] = receiver.requests.map(({ at }) => at);
   expect(third - second).toBeGreaterThan(1_900);
 });
 
 test.each([307, 400])('HTTP %i is neither followed nor retried, and does not block later messages', async (status) => {
-  const elsewhere = await openReceiver();
-  const receiver = await openReceiver((response) => response.writeHead(status, { location: elsewhere.url }).end());
-  const { keep, said } = await outboxFor(webhook(receiver));
+  const redirectTarget = await openReceiver();
+  const receiver = await openReceiver((response) => response.writeHead(status, { location: redirectTarget.url }).end());
+  const { keep, logged } = await outboxFor(webhook(receiver));
   keep([], messages);
-  await expect.poll(() => said.length).toBe(2);
-  expect([receiver.messages(), elsewhere.requests]).toEqual([messages, []]);
+  await expect.poll(() => logged.length).toBe(2);
+  expect([receiver.messages(), redirectTarget.requests]).toEqual([messages, []]);
 });
 
 test.each([
@@ -92,11 +92,11 @@ test.each([
   [404, 's3cret', 'not found'],
 ])("Slack's HTTP %i %j is reported with its cause and not retried", async (status, body, cause) => {
   const receiver = await openReceiver((response) => response.writeHead(status).end(body));
-  const { keep, said, queued } = await outboxFor({ kind: 'slack', url: receiver.url, headers: {} });
+  const { keep, logged, queued } = await outboxFor({ kind: 'slack', url: receiver.url, headers: {} });
   keep([], messages);
-  await expect.poll(() => said).toEqual(messages.map(() => expect.stringContaining(cause)));
+  await expect.poll(() => logged).toEqual(messages.map(() => expect.stringContaining(cause)));
   expect([receiver.requests.length, queued()]).toEqual([2, []]);
-  expect(said.join()).not.toContain('s3cret');
+  expect(logged.join()).not.toContain('s3cret');
 });
 
 test.each([
@@ -131,9 +131,9 @@ test('a 1 GB response is not read beyond the socket buffers', async () => {
 
 test('a receiver that never responds gets each message once', async () => {
   const receiver = await openReceiver(() => {});
-  const { keep, said } = await outboxFor(webhook(receiver), { deadlineMs: 1_500 });
+  const { keep, logged } = await outboxFor(webhook(receiver), { deadlineMs: 1_500 });
   keep([], messages);
-  await expect.poll(() => said.filter((text) => text.includes('not sent again')).length).toBe(2);
+  await expect.poll(() => logged.filter((text) => text.includes('not be retried')).length).toBe(2);
   expect(receiver.messages()).toEqual(messages);
 });
 
@@ -155,7 +155,7 @@ test('the queue is bounded, contains no secret, and is sent by the next process'
     [],
     Array.from({ length: 203 }, (_, index) => ({ ...opened, id: String(index) })),
   );
-  await expect.poll(() => first.said.at(-1)).toBe('ECONNREFUSED; its messages wait');
+  await expect.poll(() => first.logged.at(-1)).toMatch(/^ECONNREFUSED.*queued/);
   await first.close();
   expect(first.queued()).toHaveLength(200);
   expect(readFileSync(first.path, 'utf8')).not.toContain('s3cret');
@@ -169,8 +169,8 @@ test.each(['{"version":1,"al', 'null', '{"version":2,"alerts":[],"queue":[]}'])(
   async (text) => {
     const path = newPath();
     writeFileSync(path, text);
-    const { said } = await outboxFor(webhook(await openReceiver()), { path });
-    expect([said, existsSync(`${path}.unread`)]).toEqual([[expect.stringContaining('put aside')], true]);
+    const { logged } = await outboxFor(webhook(await openReceiver()), { path });
+    expect([logged, existsSync(`${path}.unread`)]).toEqual([[expect.stringContaining(`${path}.unread`)], true]);
   },
 );
 
@@ -178,10 +178,10 @@ test('messages are still sent if the queue cannot be written to disk', async () 
   const file = newPath();
   writeFileSync(file, '');
   const receiver = await openReceiver();
-  const { keep, said } = await outboxFor(webhook(receiver), { path: join(file, 'below') });
+  const { keep, logged } = await outboxFor(webhook(receiver), { path: join(file, 'below') });
   keep([], messages);
   await expect.poll(receiver.messages).toEqual(messages);
-  expect(said[0]).toContain('in memory only');
+  expect(logged[0]).toContain('cannot save');
 });
 
 const fromFile = (text: string, env: NodeJS.ProcessEnv = {}) =>
@@ -200,14 +200,14 @@ test('the environment overrides the file, and only the selected receiver’s var
 });
 
 test.each([
-  ['s3cret', 'needs PAWS_WEBHOOK_URL'],
-  ['{ webhook: localhost/s3cret }', 'begins with http'],
-  ['{ webhook: "http://me:s3cret%@localhost" }', '%25'],
-  ['{ webhook: [s3cret] }', '{ url, header }'],
-  ['{ webhook: $s3cret }', 'not set'],
-  ['{ webhook: { url: "http://localhost", header: s3cret } }', 'Name: value'],
-])('notify: %s is rejected without quoting the value', async (text, why) => {
+  ['s3cret', 'usage.missing-receiver', 'PAWS_WEBHOOK_URL'],
+  ['{ webhook: localhost/s3cret }', 'usage.invalid-receiver', 'http://'],
+  ['{ webhook: "http://me:s3cret%@localhost" }', 'usage.invalid-receiver', '%25'],
+  ['{ webhook: [s3cret] }', 'usage.invalid-receiver', '{ url, header }'],
+  ['{ webhook: $s3cret }', 'usage.unset-variable', 'not set'],
+  ['{ webhook: { url: "http://localhost", header: s3cret } }', 'usage.invalid-receiver', 'Name: value'],
+])('notify: %s is rejected without quoting the value', async (text, code, hint) => {
   const error = await fromFile(text).catch((thrown: unknown) => thrown);
-  expect(error).toMatchObject({ kind: 'usage', message: expect.stringContaining(why) });
+  expect(error).toMatchObject({ code, message: expect.stringContaining(hint) });
   expect(String(error)).not.toContain('s3cret');
 });

@@ -46,7 +46,7 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     return {
       cause: 'etcd2 killed',
       level: 'down',
-      reasons: expect.arrayContaining([expect.stringContaining('quorum')]),
+      reasonCodes: expect.arrayContaining(['etcd.no-quorum']),
     };
   },
 };
@@ -55,27 +55,27 @@ for (const [name, scenario] of Object.entries(scenarios)) {
   test.each([false, true])(
     `${name} is opened and closed once; receiver down and paws-top killed: %s`,
     async (hasAlertingFaults) => {
-      const { receiver, start, told } = await setUpAlertReceiver();
+      const { receiver, start, waitForAlert } = await setUpAlertReceiver();
       const writer = await startOutsideWriter();
       onTestFinished(writer.remove);
       let metrics = await start();
       if (hasAlertingFaults) receiver.down();
-      const back = hasAlertingFaults ? pause(60_000).then(receiver.up) : null;
+      const receiverRestarted = hasAlertingFaults ? pause(60_000).then(receiver.up) : null;
       let from = 0;
 
       const expected = await scenario(
         () => (from = Date.now()),
         async () => {
           if (!hasAlertingFaults) return;
-          await eventually(() => metrics.said().includes('its messages wait') || null, 30_000);
+          await eventually(() => metrics.said().includes('queued') || null, 30_000);
           await metrics.end('SIGKILL');
           metrics = await start();
         },
       );
       await waitUntilHealthy();
       const tookMs = Date.now() - from;
-      await back;
-      const closed = await told('closed');
+      await receiverRestarted;
+      const closed = await waitForAlert('closed');
       const countedMs = 1_000 * (await metrics.value('unwritable_seconds_total{system="patroni"}'));
       expect(await metrics.end('SIGINT')).toBe(0);
       // Check that the next process does not resend messages that were already sent.
@@ -84,7 +84,7 @@ for (const [name, scenario] of Object.entries(scenarios)) {
       const outageMs = closed.outages.find(({ system }) => system === 'patroni')?.ms ?? 0;
       const gapMs = writer.gapsSince(from).postgres;
       process.stdout.write(
-        `${closed.title}\n${closed.text}\nfrom outside: ${tookMs} ms, no write for ${Math.round(gapMs)}; counted ${Math.round(countedMs)}\n\n`,
+        `${closed.title}\n${closed.text}\nmeasured externally: ${tookMs} ms, downtime ${Math.round(gapMs)} ms; downtime metric ${Math.round(countedMs)} ms\n\n`,
       );
       expect(receiver.messages()).toMatchObject([
         { event: 'opened', incident: closed.incident, ...expected },

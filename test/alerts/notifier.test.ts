@@ -30,13 +30,13 @@ function startNotifier(env: NodeJS.ProcessEnv, engine: string, url: string) {
     stop.abort();
     await running;
   });
-  return { logged, hasTurn: subscribed.promise };
+  return { logged, lockAcquired: subscribed.promise };
 }
 
 test('same-named stacks on two engines both send alerts; on one engine the second notifier waits', async () => {
   const [env, { url }] = [tempStateEnv(), await openReceiver()];
-  await startNotifier(env, 'ssh://a', url).hasTurn;
-  await startNotifier(env, 'ssh://b', url).hasTurn;
+  await startNotifier(env, 'ssh://a', url).lockAcquired;
+  await startNotifier(env, 'ssh://b', url).lockAcquired;
   const { logged } = startNotifier(env, 'ssh://a', url);
   await expect.poll(() => logged.join()).toContain(`process ${process.pid}`);
 });
@@ -48,8 +48,8 @@ test('the queue of version 0.1.0 is taken over by the first notifier, and sent o
   const queue = [{ schema: 1, id: 'queued', title: 'shop is down', text: 'no leader' }];
   await writePrivately(legacy, JSON.stringify({ version: 1, alerts: [], queue }));
   const first = startNotifier(env, 'ssh://a', receiver.url);
-  await first.hasTurn;
-  await startNotifier(env, 'ssh://b', receiver.url).hasTurn;
+  await first.lockAcquired;
+  await startNotifier(env, 'ssh://b', receiver.url).lockAcquired;
   await expect.poll(() => first.logged).toHaveLength(1);
   expect(receiver.messages()).toEqual(queue);
   expect(existsSync(legacy)).toBe(false);

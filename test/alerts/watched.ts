@@ -16,6 +16,7 @@ export async function setUpAlertReceiver() {
     receiver,
     env,
     start: () => runMetrics(['--notify', 'webhook'], env),
-    told: (event: string) => eventually(() => receiver.messages().find((one) => one.event === event) ?? null, 100_000),
+    waitForAlert: (event: string) =>
+      eventually(() => receiver.messages().find((one) => one.event === event) ?? null, 100_000),
   };
 }

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Access } from '../../source/engine/types.ts';
 import { sendTestWrite } from '../../source/heartbeat/proof.ts';
+import { closedPort } from '../systems/fake-server.ts';
 
 const accessWith = (system: string, endpoint: object | null): Access =>
   ({
@@ -15,6 +16,8 @@ test.each(['patroni', 'redis', 'sentinel'])(
   '%s: the result is null if the test write cannot be sent',
   async (system) => {
     expect(await sendTestWrite(accessWith(system, null))).toBeNull();
-    expect(await sendTestWrite(accessWith(system, { via: 'published', host: '127.0.0.1', port: 1 }))).toBeNull();
+    expect(
+      await sendTestWrite(accessWith(system, { via: 'published', host: '127.0.0.1', port: await closedPort() })),
+    ).toBeNull();
   },
 );

@@ -6,33 +6,36 @@ import { formatIncident, formatIncidentBrief } from '../../source/stack/incident
 import { incidentsOf } from '../../source/stack/incidents.ts';
 import { eventOf } from '../helpers/events.ts';
 import * as h from '../helpers/snapshots.ts';
+import { coded } from '../systems/redis/coded.ts';
 
 const healthy = h.healthySnapshot();
-const beating = (system: 'patroni' | 'redis', member: string, silentMs: number | null, why = 'no answer') => {
+const reportWithHeartbeat = (
+  system: 'patroni' | 'redis',
+  member: string,
+  silentMs: number | null,
+  why = 'no answer',
+) => {
   const since = silentMs === null ? null : healthy.at - silentMs;
   const beat: HeartbeatState = { member, since, why: since === null ? null : why };
   return report({ ...healthy, heartbeat: { [system]: beat } });
 };
-const texts = (of: ReturnType<typeof report>) => of.verdict.reasons.map(({ text }) => text);
 
 test('acknowledged writes do not change a healthy report', () => {
-  expect(beating('patroni', 'patroni2', null)).toEqual(report(healthy));
-  expect(beating('redis', 'redis1', null)).toEqual(report(healthy));
+  expect(reportWithHeartbeat('patroni', 'patroni2', null)).toEqual(report(healthy));
+  expect(reportWithHeartbeat('redis', 'redis1', null)).toEqual(report(healthy));
 });
 
 test('a leader that looks healthy but acknowledges no writes is degraded, then down', () => {
-  const soon = beating('patroni', 'patroni2', 4_000);
+  const soon = reportWithHeartbeat('patroni', 'patroni2', 4_000);
   expect(soon.patroni).toMatchObject({ verdict: 'degraded', writable: false, unwrittenMs: 4_000 });
-  expect(texts(soon)).toEqual(['patroni2 (leader) has acknowledged no write for 4 s: no answer']);
-  expect(beating('patroni', 'patroni2', 12_000).verdict.level).toBe('down');
+  expect(soon.verdict.reasons).toEqual([coded('patroni.writes-unacknowledged', 'patroni2', '4 s', 'no answer')]);
+  expect(reportWithHeartbeat('patroni', 'patroni2', 12_000).verdict.level).toBe('down');
 });
 
 test('a Redis master that acknowledges no writes is down', () => {
-  const long = beating('redis', 'redis1', 75_000, 'NOREPLICAS Not enough good replicas to write.');
+  const long = reportWithHeartbeat('redis', 'redis1', 75_000, 'NOREPLICAS Not enough good replicas to write.');
   expect(long.redis).toMatchObject({ verdict: 'down', unwrittenMs: 75_000 });
-  expect(texts(long)).toEqual([
-    'redis1 (master) has acknowledged no write for 1m 15s: NOREPLICAS Not enough good replicas to write.',
-  ]);
+  expect(long.verdict.reasons).toEqual([coded('redis.writes-unacknowledged', 'redis1', '1m 15s', 'NOREPLICAS')]);
 });
 
 test('an acknowledged write proves that the cluster is writable even if PostgreSQL could not be queried', () => {
@@ -99,10 +102,11 @@ const redisKill = (lostMs: number): StackEvent[] =>
 test('an incident reports the downtime measured by writes, and whether acknowledged writes were lost', () => {
   const [kept] = incidentsOf(redisKill(0));
   expect(kept).toMatchObject({ outageMs: 3_400, lostMs: 0 });
-  expect(kept && formatIncident(kept)).toBe(
-    'redis1 killed → 3.4 s without a master → no acknowledged write lost → redundant after 10 s',
-  );
   const [lost] = incidentsOf(redisKill(2_000));
-  expect(lost && formatIncident(lost)).toContain(' → the writes of 2 s lost → ');
-  expect(lost && formatIncidentBrief(lost)).toBe('redis1 killed · 3.4 s out · writes of 2 s lost · ok after 10 s');
+  expect(lost).toMatchObject({ outageMs: 3_400, lostMs: 2_000 });
+  expect([
+    kept && formatIncident(kept),
+    lost && formatIncident(lost),
+    lost && formatIncidentBrief(lost),
+  ]).toMatchSnapshot();
 });

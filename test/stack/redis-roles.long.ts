@@ -35,7 +35,7 @@ async function rolesOf(service: string, until: (info: string) => boolean): Promi
 
 const currentMasters = async () => {
   const { redis, sentinel } = (await status()).report;
-  return { master: redis?.master, seen: sentinel?.members.map(({ masterSeen }) => masterSeen) };
+  return { master: redis?.master, sentinelViews: sentinel?.members.map(({ masterSeen }) => masterSeen) };
 };
 
 test('a killed master comes back as a replica, never as a second master', async () => {
@@ -56,5 +56,5 @@ test('a restarted Sentinel follows the current master', async () => {
   const { master } = await currentMasters();
   await docker.getContainer((await containerOf('sentinel1')).id).restart({ t: 2 });
   await waitUntilHealthy();
-  expect(await currentMasters()).toEqual({ master, seen: [master, master, master] });
+  expect(await currentMasters()).toEqual({ master, sentinelViews: [master, master, master] });
 });

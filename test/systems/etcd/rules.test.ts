@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { report } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
+import { coded } from '../redis/coded.ts';
 
 const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
 const five = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot({}, { etcd: 5 }), ...modifiers));
-const texts = (of: ReturnType<typeof report>) =>
-  of.verdict.reasons.filter((reason) => reason.system === 'etcd').map((reason) => reason.text);
+const reasonsOf = (of: ReturnType<typeof report>) => of.verdict.reasons.filter((reason) => reason.system === 'etcd');
 const members = ['etcd1', 'etcd2', 'etcd3'];
 
 test('three members that follow one leader form a quorum that can lose one member', () => {
@@ -20,45 +20,45 @@ test('three members that follow one leader form a quorum that can lose one membe
 });
 
 describe('unresponsive members', () => {
-  const table: [string, h.Modifier[], string, number, RegExp][] = [
+  const table: [string, h.Modifier[], string, number, unknown][] = [
+    ['stopped', [h.stopped('etcd1')], 'degraded', 2, coded('etcd.member-down', 'etcd1', '137', 'cannot lose')],
+    ['paused', [h.paused('etcd3')], 'degraded', 2, coded('etcd.member-down', 'etcd3', 'paused')],
+    ['missing', [h.missing('etcd1')], 'degraded', 2, coded('etcd.member-down', 'etcd1', 'missing')],
     [
-      'stopped',
-      [h.stopped('etcd1')],
+      'briefly unresponsive',
+      [h.silent('etcd1', 2000)],
       'degraded',
       2,
-      /^etcd1 is stopped \(exit 137\); the cluster tolerates no further loss$/,
+      coded('etcd.member-unresponsive', 'etcd1', '2 s'),
     ],
-    ['paused', [h.paused('etcd3')], 'degraded', 2, /^etcd3 is paused/],
-    ['missing', [h.missing('etcd1')], 'degraded', 2, /^etcd1 is missing/],
-    ['late', [h.silent('etcd1', 2000)], 'degraded', 2, /^etcd1 has not answered for 2 s/],
-    ['silent', [h.silent('etcd1')], 'degraded', 2, /^etcd1 has not answered for 4 s/],
-    ['refusing', [h.refusing('etcd1')], 'degraded', 2, /^etcd1 refuses connections/],
+    ['unresponsive', [h.silent('etcd1')], 'degraded', 2, coded('etcd.member-unresponsive', 'etcd1', '4 s')],
+    ['refusing connections', [h.refusing('etcd1')], 'degraded', 2, coded('etcd.member-refusing', 'etcd1')],
+    ['the leader, stopped', [h.stopped('etcd2')], 'degraded', 2, coded('etcd.leader-down', 'etcd2', 'stopped')],
+    ['two stopped', [h.stopped('etcd1'), h.stopped('etcd2')], 'down', 1, coded('etcd.no-quorum', '1 of 3', '2')],
+    ['two paused', [h.paused('etcd1'), h.paused('etcd2')], 'down', 1, coded('etcd.no-quorum', '1 of 3')],
+    ['one stopped, one refusing', [h.stopped('etcd1'), h.refusing('etcd2')], 'down', 1, coded('etcd.no-quorum')],
+    ['all stopped', members.map((name) => h.stopped(name)), 'down', 0, coded('etcd.no-quorum', '0 of 3')],
+    ['all unresponsive', members.map((name) => h.silent(name)), 'unknown', 0, coded('etcd.state-unknown')],
     [
-      'the leader, stopped',
-      [h.stopped('etcd2')],
-      'degraded',
-      2,
-      /^etcd2 \(leader\) is stopped.*not elected a new leader yet/,
+      'all briefly unresponsive',
+      members.map((name) => h.silent(name, 2000)),
+      'unknown',
+      0,
+      coded('etcd.state-unknown'),
     ],
     [
-      'two stopped',
-      [h.stopped('etcd1'), h.stopped('etcd2')],
-      'down',
-      1,
-      /^no quorum: 1 of 3 voters answers, 2 needed$/,
+      'all starting',
+      members.map((name) => h.starting(name)),
+      'unknown',
+      0,
+      coded('etcd.member-starting', 'etcd1', 'etcd2', 'etcd3'),
     ],
-    ['two paused', [h.paused('etcd1'), h.paused('etcd2')], 'down', 1, /^no quorum: 1 of 3/],
-    ['one stopped, one refusing', [h.stopped('etcd1'), h.refusing('etcd2')], 'down', 1, /^no quorum/],
-    ['all stopped', members.map((name) => h.stopped(name)), 'down', 0, /^no quorum: none of 3/],
-    ['all silent', members.map((name) => h.silent(name)), 'unknown', 0, /its quorum is unknown/],
-    ['all late', members.map((name) => h.silent(name, 2000)), 'unknown', 0, /its quorum is unknown/],
-    ['all starting', members.map((name) => h.starting(name)), 'unknown', 0, /^etcd1, etcd2 and etcd3 are starting$/],
   ];
   test.each(table)('%s', (_, modifiers, verdict, healthy, first) => {
     const result = assess(...modifiers);
     expect(result.etcd?.verdict).toBe(verdict);
     expect(result.etcd?.quorum.healthy).toBe(healthy);
-    expect(texts(result)[0]).toMatch(first);
+    expect(reasonsOf(result)[0]).toEqual(first);
     expect(result.etcd?.quorum.canLose).toBe(0);
   });
 
@@ -72,7 +72,11 @@ describe('unresponsive members', () => {
     const { etcd } = assess(h.stopped('etcd2'));
     expect(etcd?.leader).toBeNull();
     expect(etcd?.members.map((row) => row.leader)).toEqual([false, false, false]);
-    expect(etcd?.members[1]).toMatchObject({ reading: 'absent', ageMs: 3000, error: 'container exited (137) 3 s ago' });
+    expect(etcd?.members[1]).toMatchObject({
+      reading: 'absent',
+      ageMs: 3000,
+      error: expect.stringMatching(/137.*3 s/),
+    });
   });
 });
 
@@ -80,21 +84,21 @@ describe('determining the leader', () => {
   test('the cluster is down when all members respond and none has a leader', () => {
     const result = assess(h.leaderless(...members));
     expect(result.etcd).toMatchObject({ verdict: 'down', leader: null, quorum: { healthy: 0, canLose: 0 } });
-    expect(texts(result)[0]).toBe('etcd has no leader: 3 of 3 voters answer, and none is elected');
+    expect(reasonsOf(result)[0]).toEqual(coded('etcd.no-leader', '3 of 3'));
   });
 
   test('an isolated member does not outvote two that agree', () => {
     const result = assess(h.leaderless('etcd1'));
     expect(result.etcd).toMatchObject({ verdict: 'degraded', leader: 'etcd2', term: 4, quorum: { healthy: 2 } });
-    expect(texts(result)).toContain('etcd1 knows no leader');
+    expect(reasonsOf(result)).toContainEqual(coded('etcd.member-no-leader', 'etcd1'));
   });
 
   test('with two leaders in different terms, the majority wins and the disagreement is reported', () => {
     const newer = () => ({ leaderId: h.etcdId('etcd3'), term: 5 });
     const result = assess(h.withMemberStatus('etcd', 'etcd1', newer), h.withMemberStatus('etcd', 'etcd3', newer));
     expect(result.etcd).toMatchObject({ leader: 'etcd3', term: 5, verdict: 'degraded', quorum: { healthy: 2 } });
-    expect(texts(result)[0]).toBe(
-      'etcd members disagree on the leader: etcd1 and etcd3 follow etcd3 (term 5), etcd2 follows etcd2 (term 4)',
+    expect(reasonsOf(result)[0]).toEqual(
+      coded('etcd.leader-disagreement', 'etcd1 and etcd3', 'etcd3 (term 5)', 'etcd2', 'etcd2 (term 4)'),
     );
   });
 });
@@ -103,7 +107,7 @@ describe('the member list', () => {
   test('five members can lose two, and after losing two they can lose no more', () => {
     expect(five().etcd?.quorum).toEqual({ size: 5, needed: 3, healthy: 5, canLose: 2 });
     expect(five(h.stopped('etcd1')).etcd?.quorum.canLose).toBe(1);
-    expect(texts(five(h.stopped('etcd1')))[0]).toBe('etcd1 is stopped (exit 137); the cluster still tolerates 1 more');
+    expect(reasonsOf(five(h.stopped('etcd1')))[0]).toEqual(coded('etcd.member-down', 'etcd1', 'can lose 1'));
     expect(five(h.stopped('etcd1'), h.stopped('etcd3')).etcd).toMatchObject({
       verdict: 'degraded',
       quorum: { canLose: 0 },
@@ -139,7 +143,7 @@ describe('the member list', () => {
     }));
     const result = assess(grown);
     expect(result.etcd?.quorum).toEqual({ size: 4, needed: 3, healthy: 3, canLose: 0 });
-    expect(texts(result)).toEqual(['etcd counts etcd9 as a voter, but no container here is it']);
+    expect(reasonsOf(result)).toEqual([coded('etcd.unknown-voter', 'etcd9')]);
     expect(result.etcd?.members.map((row) => row.lag)).toEqual([5, 0, 5]);
   });
 
@@ -149,7 +153,7 @@ describe('the member list', () => {
         roster: status.roster?.filter((peer) => peer.name !== 'etcd3') ?? null,
       })),
     );
-    expect(texts(assess(...without))).toContain("etcd3 is not in the cluster's member list");
+    expect(reasonsOf(assess(...without))).toContainEqual(coded('etcd.not-a-member', 'etcd3'));
   });
 
   test('without a member list, the discovered members are counted as voters', () => {
@@ -166,9 +170,7 @@ describe('problems that members report', () => {
     const result = assess(...raised('NOSPACE', 'etcd1'));
     expect(result.etcd).toMatchObject({ verdict: 'down', quorum: { healthy: 3, canLose: 0 } });
     expect(result.etcd?.members.map((row) => row.alarms)).toEqual([['NOSPACE'], [], []]);
-    expect(texts(result)).toEqual([
-      expect.stringMatching(/^etcd1 is out of space \(2\.1M\): etcd refuses all writes.*the NOSPACE alarm disarmed$/),
-    ]);
+    expect(reasonsOf(result)).toEqual([coded('etcd.no-space', 'etcd1', '2.1M', 'NOSPACE')]);
   });
 
   test('an alarm applies to the cluster as long as any responding member reports it', () => {
@@ -183,9 +185,7 @@ describe('problems that members report', () => {
     const result = assess(...raised(alarm, 'etcd1'));
     expect(result.etcd?.verdict).toBe('down');
     expect(result.patroni).toMatchObject({ verdict: 'degraded', leader: 'patroni2', writable: true, canLose: 0 });
-    expect(result.verdict.reasons.map((reason) => reason.text)).toContain(
-      'patroni2 (leader) cannot be replaced, because etcd refuses writes: no failover',
-    );
+    expect(result.verdict.reasons).toContainEqual(coded('patroni.etcd-read-only', 'patroni2'));
   });
 
   test('an alarm known only to an unresponsive member is not treated as active', () => {
@@ -201,6 +201,6 @@ describe('problems that members report', () => {
       assess(h.withMemberStatus('etcd', 'etcd1', (status) => ({ raftIndex: status.raftIndex - entries })));
     expect(behind(400).verdict.level).toBe('ok');
     expect(behind(400).etcd?.members[0]?.lag).toBe(400);
-    expect(texts(behind(6000))).toEqual(['etcd1 is 6 000 raft entries behind']);
+    expect(reasonsOf(behind(6000))).toEqual([coded('etcd.replica-lagging', 'etcd1', '6 000')]);
   });
 });

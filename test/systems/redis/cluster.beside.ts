@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { foreignStackForFile } from '../../helpers/foreign-stack.ts';
 import { docker } from '../../helpers/stack.ts';
+import { coded } from './coded.ts';
 
 const project = 'redis-cluster';
 const node = '{ <<: *node }';
@@ -49,7 +50,5 @@ test('each shard has a master, and the cluster is down once a shard loses all it
 
   await docker.getContainer(`${project}-${promoted}-1`).kill();
   const lost = await stack.told(({ verdict }) => verdict.level === 'down');
-  expect(lost.verdict.reasons[0]?.text).toBe(
-    `the Redis Cluster refuses commands (CLUSTERDOWN): 33 % of its keys have no node left; out are node1 and ${promoted}`,
-  );
+  expect(lost.verdict.reasons[0]).toEqual(coded('redis.cluster-down', '33 %', `node1 and ${promoted}`));
 });

@@ -71,7 +71,9 @@ test('emits one event when a Sentinel shared by several groups becomes unrespons
   const { known } = eventsBetween(null, report(shared), 0);
   const { events } = eventsBetween(known, report(silent('sentinel1')(shared)), 1);
   expect(namesIn(shared, 'sentinel')).toHaveLength(2);
-  expect(events.filter(({ text }) => text.startsWith('sentinel1 does not answer'))).toHaveLength(1);
+  expect(
+    events.filter(({ code, subject }) => code === 'sentinel.member-unresponsive' && subject === 'sentinel1'),
+  ).toHaveLength(1);
 });
 
 test('the first group stays first after it loses a member', () => {

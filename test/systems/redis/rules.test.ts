@@ -1,19 +1,20 @@
 import { describe, expect, test } from 'vitest';
-import type { RedisProbeResult } from '../../../source/base/usage.ts';
+import type { RedisProbeResult, SentinelMaster } from '../../../source/base/usage.ts';
 import { report } from '../../../source/stack/assess.ts';
 import * as h from '../../helpers/snapshots.ts';
+import { coded } from './coded.ts';
 
 const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
 const minimal = (...modifiers: h.Modifier[]) =>
   report(h.having(h.healthySnapshot({ profile: 'minimal' }), ...modifiers));
-const texts = (of: ReturnType<typeof report>, system = 'redis') =>
-  of.verdict.reasons.filter((reason) => reason.system === system).map((reason) => reason.text);
+const reasonsOf = (of: ReturnType<typeof report>, system = 'redis') =>
+  of.verdict.reasons.filter((reason) => reason.system === system);
 const sentinels = ['sentinel1', 'sentinel2', 'sentinel3'];
 /** Overrides what the given Sentinels (default: all) report about their master. */
-const sentinelsReport = (change: Partial<import('../../../source/base/usage.ts').SentinelMaster>, names = sentinels) =>
+const sentinelsReport = (change: Partial<SentinelMaster>, names = sentinels) =>
   names.map((name) =>
-    h.withMemberStatus('sentinel', name, (claim) => ({
-      masters: claim.masters.map((master) => ({ ...master, ...change })),
+    h.withMemberStatus('sentinel', name, (status) => ({
+      masters: status.masters.map((master) => ({ ...master, ...change })),
     })),
   );
 
@@ -34,29 +35,34 @@ test('KeyDB active replicas that all accept writes are not a split brain, and on
     });
   const all = ['redis1', 'redis2', 'redis3'].map((name) => active(name, 'up'));
   expect(assess(...all).redis).toMatchObject({ verdict: 'ok', master: 'redis1', canLose: 2 });
-  expect(texts(assess(...all, active('redis3', 'down')))).toEqual([
-    'redis3 has lost its link to redis1: it lacks what that takes',
-  ]);
+  expect(reasonsOf(assess(...all, active('redis3', 'down')))).toEqual([coded('redis.link-down', 'redis3', 'redis1')]);
 });
 
 describe('unresponsive nodes', () => {
-  const table: [string, h.Modifier[], string, string | null, number, RegExp][] = [
+  const table: [string, h.Modifier[], string, string | null, number, unknown][] = [
     [
       'a replica is stopped',
       [h.stopped('redis3')],
       'degraded',
       'redis1',
       1,
-      /^redis3 \(replica\) is stopped \(exit 137\); the cluster still tolerates 1 more$/,
+      coded('redis.member-down', 'redis3 (replica)', '137', 'can lose 1'),
     ],
-    ['a replica is paused', [h.paused('redis2')], 'degraded', 'redis1', 1, /^redis2 \(replica\) is paused/],
+    [
+      'a replica is paused',
+      [h.paused('redis2')],
+      'degraded',
+      'redis1',
+      1,
+      coded('redis.member-down', 'redis2 (replica)', 'paused'),
+    ],
     [
       'both replicas are stopped',
       [h.stopped('redis2'), h.stopped('redis3')],
       'degraded',
       'redis1',
       0,
-      /^redis2 \(replica\) is stopped.*tolerates no further loss$/,
+      coded('redis.member-down', 'redis2 (replica)', 'cannot lose'),
     ],
     [
       'the master is killed',
@@ -64,7 +70,7 @@ describe('unresponsive nodes', () => {
       'down',
       null,
       0,
-      /^redis1 \(master\) is stopped \(exit 137\); Sentinels have not agreed on a new one yet$/,
+      coded('redis.leader-down', 'redis1', '137', 'not elected'),
     ],
     [
       'the master was killed long ago, and the Sentinels gave up',
@@ -75,25 +81,32 @@ describe('unresponsive nodes', () => {
       'down',
       null,
       0,
-      /; Sentinels have promoted nobody, and try again within 3m$/,
+      coded('redis.leader-down', 'retry', '3m'),
     ],
-    ['the master is paused', [h.paused('redis1')], 'down', null, 0, /^redis1 \(master\) is paused/],
+    ['the master is paused', [h.paused('redis1')], 'down', null, 0, coded('redis.leader-down', 'redis1', 'paused')],
     [
-      'the master is killed with two Sentinels',
+      'the master and two Sentinels are killed',
       [h.stopped('redis1'), h.stopped('sentinel1'), h.stopped('sentinel2')],
       'down',
       null,
       0,
-      /too few Sentinels to elect another$/,
+      coded('redis.leader-down', 'too few'),
     ],
-    ['the master hangs', [h.silent('redis1')], 'degraded', 'redis1', 2, /^redis1 \(master\) has not answered for 4 s/],
+    [
+      'the master hangs',
+      [h.silent('redis1')],
+      'degraded',
+      'redis1',
+      2,
+      coded('redis.member-unresponsive', 'redis1 (master)', '4 s'),
+    ],
     [
       'the master hangs and Sentinels agree',
       [h.silent('redis1'), ...sentinelsReport({ sdown: true, odown: true })],
       'down',
       'redis1',
       2,
-      /^redis1 \(master\) has not answered for 4 s; Sentinels agree that it is down$/,
+      coded('redis.leader-down', 'redis1', '4 s', 'agree'),
     ],
     [
       'all hang',
@@ -101,7 +114,7 @@ describe('unresponsive nodes', () => {
       'unknown',
       'redis1',
       0,
-      /^no Redis node answers/,
+      coded('redis.state-unknown'),
     ],
     [
       'all are stopped',
@@ -109,13 +122,13 @@ describe('unresponsive nodes', () => {
       'down',
       null,
       0,
-      /^redis1 \(master\) is stopped/,
+      coded('redis.leader-down', 'redis1', 'stopped'),
     ],
   ];
   test.each(table)('%s', (_, modifiers, verdict, master, canLose, first) => {
     const result = assess(...modifiers);
     expect(result.redis).toMatchObject({ verdict, master, canLose });
-    expect(texts(result)[0]).toMatch(first);
+    expect(reasonsOf(result)[0]).toEqual(first);
   });
 
   test('after a failover, the stopped former master is reported as a stopped replica', () => {
@@ -128,7 +141,7 @@ describe('unresponsive nodes', () => {
     const result = assess(...afterFailover);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis3', canLose: 1 });
     expect(result.redis?.members[0]?.role).toBeNull();
-    expect(texts(result)).toEqual(['redis1 (replica) is stopped (exit 137); the cluster still tolerates 1 more']);
+    expect(reasonsOf(result)).toEqual([coded('redis.member-down', 'redis1 (replica)', 'can lose 1')]);
   });
 });
 
@@ -138,8 +151,8 @@ test('replicas with priority 0 do not count as failover candidates', () => {
   );
   expect(assess(unpromotable[0] as h.Modifier).redis).toMatchObject({ verdict: 'ok', canLose: 1 });
   expect(assess(...unpromotable).redis).toMatchObject({ verdict: 'ok', canLose: 0 });
-  expect(texts(assess(h.stopped('redis1'), ...unpromotable))[0]).toBe(
-    'redis1 (master) is stopped (exit 137); no replica may take over (replica-priority 0)',
+  expect(reasonsOf(assess(h.stopped('redis1'), ...unpromotable))[0]).toEqual(
+    coded('redis.leader-down', 'redis1', 'replica-priority 0'),
   );
 });
 
@@ -148,20 +161,20 @@ describe('identifying the master', () => {
     const result = assess(h.twoMasters('redis3'));
     expect(result.redis).toMatchObject({ verdict: 'down', master: 'redis1', canLose: 0 });
     expect(result.verdict.reasons[0]).toMatchObject({ system: 'redis', member: 'redis3' });
-    expect(texts(result)[0]).toMatch(/^redis1 and redis3 both accept writes.*; the Sentinels name redis1$/);
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.split-brain', 'redis1 and redis3 both', 'Sentinels', 'redis1'));
   });
 
   test('a second master that refuses writes only degrades the verdict', () => {
     const refusing = h.withMemberStatus('redis', 'redis3', () => ({ full: 'snapshot' as const }));
     const result = assess(h.twoMasters('redis3'), refusing);
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1' });
-    expect(texts(result)[0]).toBe('redis3 says that it is master too; it refuses writes');
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.multiple-primaries', 'redis3'));
   });
 
   test('a master that differs from the one the Sentinels name is reported', () => {
     const result = assess(...sentinelsReport({ address: h.redisAddress('redis2') }));
     expect(result.redis).toMatchObject({ master: 'redis1', verdict: 'degraded' });
-    expect(texts(result)[0]).toBe('redis1 says that it is master, the Sentinels name redis2');
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.leader-disagreement', 'redis1', 'redis2'));
   });
 
   test('the verdict is down when every node is a replica', () => {
@@ -173,7 +186,7 @@ describe('identifying the master', () => {
       })),
     );
     expect(result.redis).toMatchObject({ verdict: 'down', master: null });
-    expect(texts(result)[0]).toBe('no Redis node is master: redis1, redis2 and redis3 only follow');
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.no-leader', 'redis1', 'redis2', 'redis3'));
   });
 
   test('a master on another machine is identified by its address', () => {
@@ -181,18 +194,18 @@ describe('identifying the master', () => {
     const nodes = ['redis1', 'redis2', 'redis3'].map((name) => h.withMemberStatus('redis', name, () => follows));
     const result = report(h.having({ ...h.healthySnapshot(), sentinel: null }, ...nodes));
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: null });
-    expect(texts(result)[0]).toBe('the master is 10.0.0.1:6379, which is no container here');
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.leader-not-monitored', '10.0.0.1:6379'));
   });
 
   const master = { role: 'master' as const, masterAddress: null, link: null, replicas: [] };
 
   test.each([
     ['the Sentinels know by another address', h.healthySnapshot()],
-    ['no Sentinel watches', { ...h.healthySnapshot(), sentinel: null }],
+    ['no Sentinel monitors', { ...h.healthySnapshot(), sentinel: null }],
   ])('a replica that became a master, and that %s, causes a split brain', (_, snapshot) => {
-    const moved: h.Modifier = (seen) => ({
-      ...seen,
-      redis: (seen.redis ?? []).map((one) => (one.name === 'redis3' ? { ...one, aliases: ['redis3'] } : one)),
+    const moved: h.Modifier = (before) => ({
+      ...before,
+      redis: (before.redis ?? []).map((one) => (one.name === 'redis3' ? { ...one, aliases: ['redis3'] } : one)),
     });
     const result = report(
       h.having(
@@ -202,7 +215,7 @@ describe('identifying the master', () => {
       ),
     );
     expect(result.redis?.verdict).toBe('down');
-    expect(texts(result)[0]).toMatch(/^redis1 and redis3 both accept writes/);
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.split-brain', 'redis1 and redis3 both'));
   });
 
   test('independent servers without Sentinels are not a split brain', () => {
@@ -243,7 +256,7 @@ describe('additional servers that the Sentinels do not monitor', () => {
 
   test('the split brain message does not include the standalone server', () => {
     const result = assess(cache, h.twoMasters('redis3'));
-    expect(texts(result)[0]).toMatch(/^redis1 and redis3 both accept writes.*; the Sentinels name redis1$/);
+    expect(reasonsOf(result)[0]).toEqual(coded('redis.split-brain', ': redis1 and redis3 both', 'Sentinels', 'redis1'));
   });
 
   test('an unrelated master with its own replica does not count as a second master', () => {
@@ -257,77 +270,78 @@ describe('additional servers that the Sentinels do not monitor', () => {
   test("a stopped standalone server is reported but does not reduce the cluster's tolerance", () => {
     const result = assess(cache, h.stopped('cache'));
     expect(result.redis).toMatchObject({ verdict: 'degraded', master: 'redis1', canLose: 2 });
-    expect(texts(result)).toEqual(['cache is stopped (exit 137)']);
+    expect(reasonsOf(result)).toEqual([coded('redis.member-down', 'cache', '137')]);
+    expect(reasonsOf(result)[0]?.text).not.toContain('lose');
   });
 });
 
 describe('problems that nodes report about themselves', () => {
-  const table: [string, h.Modifier, string, RegExp][] = [
+  const table: [string, h.Modifier, string, unknown][] = [
     [
       'link down',
       h.withMemberStatus('redis', 'redis2', () => ({ link: 'down' })),
       'degraded',
-      /^redis2 \(replica\) has lost its link to redis1$/,
+      coded('redis.link-down', 'redis2', 'redis1'),
     ],
     [
       'wrong master',
       h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: h.redisAddress('redis2') })),
       'degraded',
-      /^redis3 \(replica\) follows redis2, not the master redis1$/,
+      coded('redis.wrong-master', 'redis3', 'redis2', 'redis1'),
     ],
     [
       'unknown master',
       h.withMemberStatus('redis', 'redis3', () => ({ masterAddress: '10.0.0.9:6379' })),
       'degraded',
-      /follows 10\.0\.0\.9:6379, not the master redis1$/,
+      coded('redis.wrong-master', '10.0.0.9:6379', 'redis1'),
     ],
     [
-      'a replica loads',
+      'a replica is loading',
       h.withMemberStatus('redis', 'redis3', () => ({ loading: true })),
       'degraded',
-      /^redis3 \(replica\) is loading its data$/,
+      coded('redis.loading', 'redis3 (replica)'),
     ],
     [
       'the memory of the master is full',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'memory' as const, maxMemoryBytes: 2 ** 26 })),
       'down',
-      /^redis1 \(master\) refuses writes: its 64M of memory are full$/,
+      coded('redis.out-of-memory', 'redis1', '64M'),
     ],
     [
       'the disk of the master is full',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'disk' as const })),
       'down',
-      /^redis1 \(master\) refuses writes: its disk takes nothing$/,
+      coded('redis.disk-error', 'redis1'),
     ],
     [
       'the last snapshot of the master failed',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'snapshot' as const })),
       'down',
-      /^redis1 \(master\) refuses writes: its last snapshot could not be written \(stop-writes-on-bgsave-error\)$/,
+      coded('redis.snapshot-failed', 'redis1', 'stop-writes-on-bgsave-error'),
     ],
     [
       'too few replicas for the master',
       h.withMemberStatus('redis', 'redis1', () => ({ full: 'replicas' as const })),
       'down',
-      /^redis1 \(master\) refuses writes: fewer replicas keep up than it wants \(min-replicas-to-write\)$/,
+      coded('redis.too-few-replicas', 'redis1', 'min-replicas-to-write'),
     ],
     [
-      'the master loads',
+      'the master is loading',
       h.withMemberStatus('redis', 'redis1', () => ({ loading: true })),
       'down',
-      /^redis1 \(master\) is loading its data and refuses commands$/,
+      coded('redis.loading', 'redis1 (master)'),
     ],
     [
-      'far behind',
-      h.withMemberStatus('redis', 'redis1', (claim) => ({ offset: claim.offset + 2 ** 25 })),
+      'a replica is far behind',
+      h.withMemberStatus('redis', 'redis1', (status) => ({ offset: status.offset + 2 ** 25 })),
       'degraded',
-      /^redis2 \(replica\) is 32M behind$/,
+      coded('redis.replica-lagging', 'redis2', '32M'),
     ],
   ];
-  test.each(table)('%s', (_, modifier, verdict, text) => {
+  test.each(table)('%s', (_, modifier, verdict, reason) => {
     const result = assess(modifier);
     expect(result.redis?.verdict).toBe(verdict);
-    expect(texts(result)[0]).toMatch(text);
+    expect(reasonsOf(result)[0]).toEqual(reason);
     expect(result.redis?.canLose).toBeLessThan(3);
   });
 
@@ -345,9 +359,9 @@ describe('a single Redis server', () => {
 
   test.each([
     ['stopped', h.stopped('redis1'), 'down'],
-    ['refusing', h.refusing('redis1'), 'down'],
-    ['silent', h.silent('redis1'), 'unknown'],
-    ['late', h.silent('redis1', 2000), 'unknown'],
+    ['refusing connections', h.refusing('redis1'), 'down'],
+    ['unresponsive', h.silent('redis1'), 'unknown'],
+    ['briefly unresponsive', h.silent('redis1', 2000), 'unknown'],
     ['starting', h.starting('redis1'), 'unknown'],
   ])('%s', (_, modifier, verdict) => {
     expect(minimal(modifier).redis?.verdict).toBe(verdict);
@@ -359,9 +373,7 @@ describe('Sentinels', () => {
     const { verdict, sentinel } = assess(...sentinelsReport({ replicas: [] }, ['sentinel2']));
     expect(verdict.level).toBe('degraded');
     expect(sentinel?.verdict).toBe('degraded');
-    expect(verdict.reasons.map(({ text }) => text)).toEqual([
-      'sentinel2 has not heard of redis2 and redis3 yet, and could not promote them',
-    ]);
+    expect(verdict.reasons).toEqual([coded('sentinel.undiscovered-replica', 'sentinel2', 'redis2 and redis3')]);
   });
 
   test('three Sentinels that agree tolerate the loss of one', () => {
@@ -371,31 +383,38 @@ describe('Sentinels', () => {
     expect(sentinel?.members[0]).toMatchObject({ masterSeen: 'redis1', sdown: false, odown: false, epoch: 3 });
   });
 
-  const table: [string, h.Modifier[], string, string, number, RegExp][] = [
+  const table: [string, h.Modifier[], string, string, number, unknown][] = [
     [
       'one stopped',
       [h.stopped('sentinel1')],
       'degraded',
       'degraded',
       0,
-      /^sentinel1 is stopped \(exit 137\); the Sentinels tolerate no further loss$/,
+      coded('sentinel.member-down', 'sentinel1', '137', 'cannot lose'),
     ],
     [
-      'two stopped: Redis still writes',
+      'two stopped: Redis still accepts writes',
       [h.stopped('sentinel1'), h.stopped('sentinel2')],
       'down',
       'degraded',
       0,
-      /^Sentinels cannot fail over: 1 of 3/,
+      coded('sentinel.no-quorum', '1 of 3'),
     ],
-    ['all silent', sentinels.map((name) => h.silent(name)), 'unknown', 'unknown', 0, /^no Sentinel answers/],
+    [
+      'all unresponsive',
+      sentinels.map((name) => h.silent(name)),
+      'unknown',
+      'unknown',
+      0,
+      coded('sentinel.state-unknown'),
+    ],
     [
       'one in TILT',
       [h.withMemberStatus('sentinel', 'sentinel2', () => ({ tilt: true }))],
       'degraded',
       'degraded',
       0,
-      /^sentinel2 distrusts the clock \(TILT\)/,
+      coded('sentinel.tilt', 'sentinel2'),
     ],
     [
       'all in TILT',
@@ -403,7 +422,7 @@ describe('Sentinels', () => {
       'down',
       'degraded',
       0,
-      /^Sentinels cannot fail over: 0 of 3/,
+      coded('sentinel.no-quorum', '0 of 3'),
     ],
     [
       'one disagrees',
@@ -411,15 +430,15 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       0,
-      /^Sentinels disagree on the master: sentinel1 and sentinel2 for redis1; sentinel3 for redis2$/,
+      coded('sentinel.leader-disagreement', 'sentinel1 and sentinel2', 'redis1', 'sentinel3', 'redis2'),
     ],
     [
-      'one holds the master to be down',
+      'one reports the master as down',
       sentinelsReport({ sdown: true }, ['sentinel3']),
       'degraded',
       'degraded',
       1,
-      /^sentinel3 holds redis1 to be down \(s_down\), although it answers here$/,
+      coded('sentinel.sdown', 'sentinel3', 'redis1', 'paws-top'),
     ],
     [
       'all agree that it is down',
@@ -427,7 +446,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      /^Sentinels agree that redis1 is down \(o_down\)/,
+      coded('sentinel.odown', 'redis1'),
     ],
     [
       'a failover',
@@ -435,7 +454,7 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      /^a failover of paws-redis-master is under way$/,
+      coded('sentinel.failover-in-progress', 'paws-redis-master'),
     ],
     [
       'ckquorum fails',
@@ -443,26 +462,26 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      /^sentinel1 expects no failover to work: NOQUORUM 1 usable$/,
+      coded('sentinel.quorum-check-failed', 'sentinel1', 'NOQUORUM 1 usable'),
     ],
     [
-      'one knows too few',
+      'one has not discovered its peers',
       sentinelsReport({ sentinels: [] }, ['sentinel3']),
       'degraded',
       'degraded',
       1,
-      /^sentinel3 knows 0 of the 2 other Sentinels$/,
+      coded('sentinel.undiscovered-peer', 'sentinel3', '0 of 2'),
     ],
     [
-      'one watches nothing',
+      'one monitors no master',
       [h.withMemberStatus('sentinel', 'sentinel3', () => ({ masters: [] }))],
       'degraded',
       'degraded',
       0,
-      /^sentinel3 watches no master$/,
+      coded('sentinel.not-monitoring', 'sentinel3'),
     ],
     [
-      'a partition inside',
+      'two cannot reach a replica',
       sentinelsReport({ replicas: [{ address: h.redisAddress('redis3'), flags: ['slave', 's_down'], sdown: true }] }, [
         'sentinel1',
         'sentinel2',
@@ -470,15 +489,15 @@ describe('Sentinels', () => {
       'degraded',
       'degraded',
       1,
-      /^sentinel1 and sentinel2 cannot reach redis3 \(s_down\), although it answers here$/,
+      coded('sentinel.replica-unreachable', 'sentinel1 and sentinel2', 'redis3'),
     ],
   ];
-  test.each(table)('%s', (_, modifiers, verdict, whole, canLose, first) => {
+  test.each(table)('%s', (_, modifiers, verdict, stackLevel, canLose, first) => {
     const result = assess(...modifiers);
     expect(result.sentinel?.verdict).toBe(verdict);
-    expect(result.verdict.level).toBe(whole);
+    expect(result.verdict.level).toBe(stackLevel);
     expect(result.sentinel?.quorum.canLose).toBe(canLose);
-    expect(texts(result, 'sentinel')[0]).toMatch(first);
+    expect(reasonsOf(result, 'sentinel')[0]).toEqual(first);
   });
 
   test('a quorum above the majority determines the tolerance', () => {
@@ -505,6 +524,6 @@ test('an outdated reading of the former master does not count as a split brain',
   const redis = split.redis?.map((row) =>
     row.name === 'redis1' ? { ...row, reading: { ...row.reading, at: h.now - 900 } } : row,
   );
-  expect(texts(report({ ...split, redis: redis ?? null })).join()).not.toContain('accept writes');
+  expect(reasonsOf(report({ ...split, redis: redis ?? null }))).not.toContainEqual(coded('redis.split-brain'));
   expect(report({ ...split, redis: redis ?? null }).redis).toMatchObject({ master: 'redis3' });
 });

@@ -3,6 +3,7 @@ import type { RedisCluster } from '../../../source/base/usage.ts';
 import { report } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { having, healthySnapshot, redisAddress, silent, stopped } from '../../helpers/snapshots.ts';
+import { coded } from './coded.ts';
 
 test('cluster-mode nodes without assigned slots are reported as a cluster that has not been created', () => {
   const snapshot = healthySnapshot();
@@ -14,9 +15,7 @@ test('cluster-mode nodes without assigned slots are reported as a cluster that h
     return { ...node, reading: { ...node.reading, value: alone && { ...alone, cluster } } };
   });
   const { verdict } = report({ ...snapshot, redis, sentinel: null });
-  expect(verdict.reasons.map(({ level, text }) => `${level}: ${text}`)).toEqual([
-    'down: the Redis Cluster refuses commands (CLUSTERDOWN): no node has any keys yet; make it: redis-cli --cluster create HOST:PORT …',
-  ]);
+  expect(verdict).toEqual({ level: 'down', reasons: [coded('redis.cluster-down', 'redis-cli --cluster create')] });
 });
 
 const slots = 5_461;
@@ -35,7 +34,7 @@ const viewOf = (self: string, taken: Readonly<Record<string, string>> = {}): Red
       ...(name === self ? { self: true as const } : {}),
     };
   });
-const clustered = (sees: (name: string) => RedisCluster): Snapshot => {
+const clustered = (clusterViewOf: (name: string) => RedisCluster): Snapshot => {
   const snapshot = healthySnapshot({}, { redis: 7, sentinel: 0 });
   const redis = (snapshot.redis ?? []).map((node) => {
     const { value } = node.reading;
@@ -49,7 +48,7 @@ const clustered = (sees: (name: string) => RedisCluster): Snapshot => {
       replicationIds: [],
     };
     if (node.name === 'redis7') return { ...node, reading: { ...node.reading, value: alone } };
-    const cluster = sees(node.name);
+    const cluster = clusterViewOf(node.name);
     const master = cluster.nodes.find(({ self }) => self)?.masterId ?? null;
     const follows = { role: 'slave' as const, masterAddress: redisAddress(master ?? ''), link: 'up' };
     return { ...node, reading: { ...node.reading, value: { ...alone, ...(master === null ? {} : follows), cluster } } };
@@ -69,7 +68,7 @@ test('a standalone server next to a Redis Cluster is not counted as part of it',
 test('a healthy standalone server does not hide an outage of the cluster', () => {
   const gone = report(having(healthy(), ...members.map((name) => stopped(name))));
   expect(gone.verdict.level).toBe('down');
-  expect(gone.verdict.reasons[0]?.text).toMatch(/^the Redis Cluster refuses commands \(CLUSTERDOWN\): 100 %/);
+  expect(gone.verdict.reasons[0]).toEqual(coded('redis.cluster-down', '100 %'));
   const silenced = report(having(healthy(), ...members.map((name) => silent(name, 30_000))));
   expect(silenced.redis?.verdict).toBe('unknown');
 });

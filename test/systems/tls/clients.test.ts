@@ -9,10 +9,14 @@ import { openEtcdGateway } from '../../../source/systems/etcd/ask/gateway.ts';
 import { changePatroni } from '../../../source/systems/patroni/actions/rest.ts';
 import { certificatesFor } from '../../helpers/certificates.ts';
 import { accessTo } from '../fake-server.ts';
+import { codedError } from '../redis/coded.ts';
 
 const own = certificatesFor('db.example');
 const trusted = [own['ca.pem'] ?? ''];
 const other = [certificatesFor()['ca.pem'] ?? ''];
+
+const untrusted = codedError('precondition.tls-untrusted', 'sslrootcert');
+const wrongName = codedError('precondition.tls-name-mismatch', 'db.example', 'x.example');
 
 /** A TLS server that records what it decrypts and then hangs up. `answer` is its reply to PostgreSQL's SSLRequest. */
 async function startRecordingServer(answer: 'S' | 'N' | null, reply = '') {
@@ -60,8 +64,8 @@ function secured(port: number, system: SystemName, ssl: SslPolicy): Access {
   });
 }
 
-const probe = (question: ProbeKind) => async (access: Access) => {
-  const opened = await openProbe(question, access, 10_000);
+const probe = (kind: ProbeKind) => async (access: Access) => {
+  const opened = await openProbe(kind, access, 10_000);
   return opened.ask().finally(() => opened.close());
 };
 async function callGateway(access: Access): Promise<unknown> {
@@ -81,16 +85,13 @@ describe.each<[string, SystemName, 'S' | null, (access: Access) => Promise<unkno
   ['Sentinel', 'sentinel', null, probe('sentinel')],
   ['HAProxy', 'haproxy', null, probe('haproxy')],
 ])('%s', (_, system, answer, connect) => {
-  test.each<[string, SslPolicy, RegExp]>([
-    ['another CA', { mode: 'verify-ca', ca: other, hostNames: [] }, /sslrootcert/],
-    ['no CA', { mode: 'verify-ca', ca: [], hostNames: [] }, /sslrootcert/],
-    ['another name', { mode: 'verify-full', ca: trusted, hostNames: ['x.example'] }, /db\.example.*x\.example/],
-  ])('sends nothing to a server when it expects %s', async (_, ssl, message) => {
+  test.each<[string, SslPolicy, object]>([
+    ['another CA', { mode: 'verify-ca', ca: other, hostNames: [] }, untrusted],
+    ['no CA', { mode: 'verify-ca', ca: [], hostNames: [] }, untrusted],
+    ['another name', { mode: 'verify-full', ca: trusted, hostNames: ['x.example'] }, wrongName],
+  ])('sends nothing to a server when it expects %s', async (_, ssl, error) => {
     const recorder = await startRecordingServer(answer);
-    await expect(connect(secured(recorder.port, system, ssl))).rejects.toMatchObject({
-      kind: 'precondition',
-      message: expect.stringMatching(message),
-    });
+    await expect(connect(secured(recorder.port, system, ssl))).rejects.toMatchObject(error);
     expect(await recorder.received()).toBe('');
   });
 
@@ -100,7 +101,7 @@ describe.each<[string, SystemName, 'S' | null, (access: Access) => Promise<unkno
     { mode: 'verify-full', ca: trusted, hostNames: ['x.example', 'db.example'] },
   ])('connects to a server that passes sslmode $mode', async (ssl) => {
     const recorder = await startRecordingServer(answer);
-    await connect(secured(recorder.port, system, ssl)).catch(() => 'the witness hangs up');
+    await connect(secured(recorder.port, system, ssl)).catch(() => 'the server always disconnects');
     expect(await recorder.received()).not.toBe('');
   });
 });
@@ -108,7 +109,7 @@ describe.each<[string, SystemName, 'S' | null, (access: Access) => Promise<unkno
 test.each(['require', 'verify-ca', 'verify-full'] as const)('%s does not fall back to plaintext', async (mode) => {
   const recorder = await startRecordingServer('N');
   const access = secured(recorder.port, 'patroni', { mode, hostNames: [] });
-  await expect(probe('postgres')(access)).rejects.toMatchObject({ kind: 'precondition' });
+  await expect(probe('postgres')(access)).rejects.toMatchObject({ code: 'precondition.tls-not-offered' });
   expect(await recorder.received()).toBe('');
 });
 
@@ -121,7 +122,7 @@ test.each([
   await expect(
     patchConfig(secured(recorder.port, 'patroni', { mode: 'require', hostNames: [] })),
   ).rejects.toMatchObject({
-    kind: 'rejected',
+    code: 'rejected.forbidden',
     message: expect.stringMatching(message),
   });
 });

@@ -57,7 +57,7 @@ test('ports, passwords and CAs come from the folder, and the password goes only 
   });
   const ssl = { mode: 'verify-ca', ca: [certificatesFor()['ca.pem'] ?? ''], hostNames: [] } as const;
   const endpoint = access.endpoint && { ...access.endpoint, ssl };
-  await expect(patchConfig({ ...access, endpoint })).rejects.toMatchObject({ kind: 'precondition' });
+  await expect(patchConfig({ ...access, endpoint })).rejects.toMatchObject({ code: 'precondition.tls-untrusted' });
   expect(await stack.compose('logs', 'db')).not.toContain('PATCH /config');
   expect(JSON.parse(await patchConfig(access))).toMatchObject({ retry_timeout: 9 });
   await expect.poll(() => stack.compose('logs', 'db'), { timeout: 20_000 }).toContain('PATCH /config');
@@ -77,5 +77,5 @@ test('a request rejected by the allowlist is reported as an allowlist error', as
   await stack.compose('kill', '--signal', 'HUP', 'db');
   await expect
     .poll(() => patchConfig(access).catch((error: unknown) => error), { timeout: 30_000, interval: 500 })
-    .toMatchObject({ kind: 'rejected', message: expect.stringMatching(/403, Access is denied.*allowlist/) });
+    .toMatchObject({ code: 'rejected.forbidden', message: expect.stringMatching(/403.*Access is denied.*allowlist/) });
 });

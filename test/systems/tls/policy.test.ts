@@ -58,13 +58,13 @@ test.each<[string, Env, string]>([
   expect(describeAccess(await listed(text, env))).toBe(expected);
 });
 
-test.each<[string, Env]>([
-  [patroni(', sslrootcert: missing.pem'), {}],
-  [patroni(', sslrootcert: empty.pem'), {}],
-  [patroni(', sslrootcert: system, sslmode: verify-ca'), {}],
-  [patroni(), { PGSSLMODE: 'verify' }],
-])('the config %j with the environment %j is a usage error', async (text, env) => {
-  await expect(listed(text, env)).rejects.toMatchObject({ kind: 'usage' });
+test.each<[string, Env, string]>([
+  [patroni(', sslrootcert: missing.pem'), {}, 'usage.unreadable-ca-file'],
+  [patroni(', sslrootcert: empty.pem'), {}, 'usage.invalid-ca-file'],
+  [patroni(', sslrootcert: system, sslmode: verify-ca'), {}, 'usage.weak-sslmode'],
+  [patroni(), { PGSSLMODE: 'verify' }, 'usage.invalid-sslmode'],
+])('the config %j with the environment %j fails with %s', async (text, env, code) => {
+  await expect(listed(text, env)).rejects.toMatchObject({ code });
 });
 
 function engineWith(files: Env | null, more: Partial<Engine> = {}): Engine {
@@ -198,7 +198,7 @@ test.each<[string, Endpoint['via'], string, number]>([
   ['tcp://203.0.113.1:2375', 'published', '203.0.113.1', 1],
   ['tcp://203.0.113.1:2375', 'exec', '127.0.0.1', 1],
   ['https://203.0.113.1:2376', 'exec', '127.0.0.1', 0],
-  ['ssh://far', 'ssh', '127.0.0.1', 0],
+  ['ssh://remote', 'ssh', '127.0.0.1', 0],
 ])('a container on %s, reached by %s at %s, causes %i warnings', (address, via, host, count) => {
   const access = accessTo(1, 'redis', { endpoint: { via, host, port: 1 }, postgres: null });
   const engine = engineWith({}, { address, local: address.startsWith('unix') });

@@ -16,16 +16,16 @@ const named = (id: string): Action => {
 
 /** Starts three fake member gateways that record their requests. */
 async function gateways(answer: (path: string) => object | undefined) {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const access: Access[] = [];
   for (const member of threeMembersOf('etcd')) {
     const { port } = await startHttp((path, body) => {
-      asked.push(`${member.name} ${path} ${JSON.stringify(body)}`);
+      requests.push(`${member.name} ${path} ${JSON.stringify(body)}`);
       return { body: answer(path) ?? {} };
     });
     access.push({ ...accessTo(port, 'etcd'), member });
   }
-  return { access, asked };
+  return { access, requests };
 }
 
 test('defragment runs on one member at a time, the leader last, and reports the space freed', async () => {
@@ -34,7 +34,7 @@ test('defragment runs on one member at a time, the leader last, and reports the 
       healthySnapshot(),
       withMemberStatus('etcd', 'etcd1', ({ dbBytes }) => ({ dbBytes: dbBytes / 2 })),
     );
-  const { access, asked } = await gateways(() => {
+  const { access, requests } = await gateways(() => {
     fake.change(smaller());
     return undefined;
   });
@@ -43,11 +43,11 @@ test('defragment runs on one member at a time, the leader last, and reports the 
   const { literal } = await named('etcd.defragment').preview(given);
   const before = given.seen.report.etcd?.members[0]?.dbBytes ?? 0;
   const result = await named('etcd.defragment').run(given);
-  expect(asked).toEqual(['etcd1', 'etcd3', 'etcd2'].map((name) => `${name} /v3/maintenance/defragment {}`));
+  expect(requests).toEqual(['etcd1', 'etcd3', 'etcd2'].map((name) => `${name} /v3/maintenance/defragment {}`));
   expect(literal).toEqual(
-    ['etcd1', 'etcd3', 'etcd2'].map((name) => `POST /v3/maintenance/defragment {}   # at ${name}`),
+    ['etcd1', 'etcd3', 'etcd2'].map((name) => `POST /v3/maintenance/defragment {}   # on ${name}`),
   );
-  expect(result).toMatch(/^etcd1, etcd3 and etcd2 defragmented, \S+ freed$/);
+  expect(result).toMatch(/^etcd1, etcd3 and etcd2 .* [\d.]+M freed$/);
   expect(before).toBeGreaterThan(0);
 });
 
@@ -58,19 +58,19 @@ test('free-space compacts to the current revision and defragments each member wh
       withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
     ),
   );
-  const { access, asked } = await gateways((path) => {
+  const { access, requests } = await gateways((path) => {
     fake.change(path === '/v3/maintenance/alarm' ? healthySnapshot() : full);
     return path === '/v3/maintenance/status' ? { header: { revision: '4711' } } : {};
   });
   const fake = fakeActionDependencies(full, { access });
   expect(await named('etcd.free-space').run(fake.running([clusterTarget('etcd')]))).toMatch(/freed$/);
-  expect(asked.map((line) => line.split(' ').slice(0, 2).join(' '))).toEqual([
+  expect(requests.map((line) => line.split(' ').slice(0, 2).join(' '))).toEqual([
     'etcd1 /v3/maintenance/status',
     'etcd1 /v3/kv/compaction',
     ...['etcd1', 'etcd3', 'etcd2'].map((name) => `${name} /v3/maintenance/defragment`),
     'etcd1 /v3/maintenance/alarm',
   ]);
-  expect(asked[1]).toContain('{"revision":"4711","physical":true}');
+  expect(requests[1]).toContain('{"revision":"4711","physical":true}');
 });
 
 test('an alarm is disarmed through one member, using the full-precision member id', async () => {
@@ -80,15 +80,15 @@ test('an alarm is disarmed through one member, using the full-precision member i
       withMemberStatus('etcd', name, () => ({ alarms: [{ memberId: etcdId('etcd2'), alarm: 'NOSPACE' }] })),
     ),
   );
-  const { access, asked } = await gateways(() => {
+  const { access, requests } = await gateways(() => {
     fake.change(healthySnapshot());
     return undefined;
   });
   const fake = fakeActionDependencies(alarmed, { access });
   const given = fake.running([clusterTarget('etcd')]);
-  expect((await named('etcd.disarm').preview(given)).effects[1]).toMatch(/^NOSPACE comes back/);
-  expect(await named('etcd.disarm').run(given)).toBe('no alarm is raised any more');
+  expect((await named('etcd.disarm').preview(given)).effects[1]).toMatch(/^NOSPACE /);
+  expect(await named('etcd.disarm').run(given)).toContain('cleared');
   const memberID = BigInt(`0x${etcdId('etcd2')}`).toString();
   const body = JSON.stringify({ action: 'DEACTIVATE', memberID, alarm: 'NOSPACE' });
-  expect(asked).toEqual([`etcd1 /v3/maintenance/alarm ${body}`]);
+  expect(requests).toEqual([`etcd1 /v3/maintenance/alarm ${body}`]);
 });

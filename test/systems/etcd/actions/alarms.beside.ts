@@ -17,12 +17,12 @@ test('a CORRUPT alarm without a member is reported, and can be disarmed', async 
 
   const { etcd, verdict } = await stack.told(({ etcd }) => etcd?.members[0]?.reading === 'ok');
   expect(etcd).toMatchObject({ verdict: 'down', members: [{ alarms: ['CORRUPT'] }] });
-  expect(verdict.reasons).toMatchObject([{ level: 'down', text: expect.stringContaining('CORRUPT') }]);
+  expect(verdict.reasons).toMatchObject([{ level: 'down', code: 'etcd.corrupt' }]);
 
   await withActionDependencies(async (means) => {
     const seen = await means.until(({ report }) => report.etcd?.verdict === 'down', {
       deadlineMs: 20_000,
-      what: 'down',
+      what: 'etcd is down',
     });
     const given = { targets: [clusterTarget('etcd')], input: '', seen, means };
     await disarm.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });

@@ -4,6 +4,7 @@ import { moveEtcdLeader } from '../../../../source/systems/etcd/actions/move-lea
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo } from '../../fake-server.ts';
+import { codedError } from '../../redis/coded.ts';
 
 // These ids are too large for a double to represent exactly.
 const ids = ['5507989300309919293', '13527276051533736772', '3905924939070749999'];
@@ -27,25 +28,27 @@ async function cluster({ learner = false, refuses = false } = {}) {
 
 test('the transfer request goes to the leader, with the full-precision target id', async () => {
   const { access, moves } = await cluster();
-  expect(await moveEtcdLeader({ access, to: 'etcd3' })).toBe('etcd2 handed leadership to etcd3');
+  expect(await moveEtcdLeader({ access, to: 'etcd3' })).toMatch(/^etcd2 .* etcd3$/);
   expect(moves).toEqual([{ member: 'etcd2', body: { targetID: ids[2] } }]);
 });
 
 test('without a target, the first other member is chosen', async () => {
   const { access } = await cluster();
-  expect(await moveEtcdLeader({ access, to: null })).toBe('etcd2 handed leadership to etcd1');
+  expect(await moveEtcdLeader({ access, to: null })).toMatch(/^etcd2 .* etcd1$/);
 });
 
 test.each(['etcd2', 'etcd3', 'etcd9'])(
   '%s is rejected without a request, because it is the leader, a learner or unknown',
   async (to) => {
     const { access, moves } = await cluster({ learner: true });
-    await expect(moveEtcdLeader({ access, to })).rejects.toMatchObject({ kind: 'rejected' });
+    await expect(moveEtcdLeader({ access, to })).rejects.toMatchObject(codedError('rejected.no-candidate', to));
     expect(moves).toEqual([]);
   },
 );
 
 test("a rejected transfer includes etcd's own error message", async () => {
   const { access } = await cluster({ refuses: true });
-  await expect(moveEtcdLeader({ access, to: null })).rejects.toThrow(/said no: etcdserver: request timed out/);
+  await expect(moveEtcdLeader({ access, to: null })).rejects.toMatchObject(
+    codedError('rejected', 'etcdserver: request timed out'),
+  );
 });

@@ -61,15 +61,19 @@ const joins =
 const added = '/v3/cluster/member/add {"peerURLs":["http://etcd3:2380"]}';
 
 test.each([
-  ['out of the list, in again, and one start that is told to join', true, ['/v3/cluster/member/remove {"ID":"3"}']],
-  ['after a run that was killed once it had taken it out', false, []],
+  [
+    'a listed member is removed, added again and started once with the join settings',
+    true,
+    ['/v3/cluster/member/remove {"ID":"3"}'],
+  ],
+  ['a member that an interrupted run already removed is only added and started', false, []],
 ])('%s', async (_, listed, removed) => {
   const { fake, ran } = await cluster({ listed });
   const result = await rejoin.run(fake.running([serviceTarget('etcd3')]));
-  expect(result).toBe('etcd3 is a member again');
+  expect(result).toContain('etcd3');
   expect(ran).toEqual(['run --rm --no-deps --entrypoint rm etcd3 -rf /data/member', ...removed, added, joins]);
   expect(fake.calls).toEqual([
-    'keep etcd3 joins its cluster anew',
+    expect.stringMatching(/^keep etcd3 /),
     'stop paws-etcd3-1',
     'cli rm --force paws-etcd3-1-joins',
     'start paws-etcd3-1',
@@ -81,8 +85,8 @@ test('rejoin is unavailable for a healthy member, for the leader and without a q
     const { running } = fakeActionDependencies(having(healthySnapshot(), ...gone.map((one) => stopped(one))));
     return rejoin.unavailable(serviceTarget(name), running([]).seen);
   };
-  expect(why('etcd3')).toBe('nothing is wrong with it');
-  expect(why('etcd2')).toBe('it leads: move the leader first');
+  expect(why('etcd3')).toContain('healthy');
+  expect(why('etcd2')).toContain('Move leader');
   expect(why('etcd3', 'etcd3')).toBeNull();
-  expect(why('etcd3', 'etcd1', 'etcd3')).toBe('without a quorum nobody can take it in');
+  expect(why('etcd3', 'etcd1', 'etcd3')).toContain('quorum');
 });

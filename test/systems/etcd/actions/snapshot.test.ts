@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { saveSnapshot } from '../../../../source/systems/etcd/actions/snapshot.ts';
 import type { EtcdGateway } from '../../../../source/systems/etcd/ask/gateway.ts';
+import { codedError } from '../../redis/coded.ts';
 
 const database = randomBytes(100_000);
 const snapshot = Buffer.concat([database, createHash('sha256').update(database).digest()]);
@@ -20,18 +21,18 @@ const sending = (bytes: Buffer, size: number): EtcdGateway => ({
   },
 });
 
-async function saved(bytes: Buffer, size: number): Promise<{ written: Buffer; told: number }> {
+async function saved(bytes: Buffer, size: number): Promise<{ written: Buffer; size: number }> {
   const file = new PassThrough();
   const written = buffer(file);
   const reportedSize = await saveSnapshot(sending(bytes, size), file, never);
   file.end();
-  return { written: await written, told: reportedSize };
+  return { written: await written, size: reportedSize };
 }
 
 test.each([1_000, 32, 31, 7, 99_999, 100_032])(
   'a snapshot sent in chunks of %i bytes passes the digest check',
   async (size) => {
-    expect(await saved(snapshot, size)).toEqual({ written: snapshot, told: snapshot.length });
+    expect(await saved(snapshot, size)).toEqual({ written: snapshot, size: snapshot.length });
   },
 );
 
@@ -39,13 +40,15 @@ test('a truncated or corrupted snapshot is rejected', async () => {
   const changed = Buffer.from(snapshot);
   changed[500] = (changed[500] ?? 0) ^ 1;
   for (const bytes of [snapshot.subarray(0, -1), snapshot.subarray(0, 32), Buffer.alloc(0), database, changed]) {
-    await expect(saved(bytes, 1_000)).rejects.toMatchObject({ kind: 'garbage' });
+    await expect(saved(bytes, 1_000)).rejects.toMatchObject({ code: 'garbage.checksum-mismatch' });
   }
 });
 
-test('a lost connection and an interruption each fail with their own message', async () => {
+test('a lost connection and an interruption each fail with their own code', async () => {
   const lost = { ...sending(snapshot, 10), snapshot: () => Promise.reject(new Error('ECONNRESET')) };
-  await expect(saveSnapshot(lost, new PassThrough(), never)).rejects.toThrow('etcd1 was lost in the middle');
+  await expect(saveSnapshot(lost, new PassThrough(), never)).rejects.toMatchObject(
+    codedError('closed.snapshot-incomplete', 'etcd1'),
+  );
   const gone = AbortSignal.abort();
-  await expect(saveSnapshot(lost, new PassThrough(), gone)).rejects.toThrow('interrupted: nothing was kept');
+  await expect(saveSnapshot(lost, new PassThrough(), gone)).rejects.toMatchObject({ code: 'precondition.interrupted' });
 });

@@ -43,13 +43,10 @@ afterAll(removeContainers);
 
 test('a full etcd accepts writes again after the free-space action that the doctor recommends', async () => {
   await withActions(async ({ until, act }) => {
-    await until(
-      ({ report }) => report.verdict.reasons.some(({ text }) => /is out of space/.test(text)),
-      'etcd is full',
-    );
+    await until(({ report }) => report.verdict.reasons.some(({ code }) => code === 'etcd.no-space'), 'etcd is full');
     const { progress } = await act('etcd.free-space');
     expect(progress).toMatchObject({ stage: 'done', result: expect.stringMatching(/^[\d.]+M freed$/) });
-    await until(({ report }) => report.verdict.level === 'ok', 'all is ok');
+    await until(({ report }) => report.verdict.level === 'ok', 'the stack is healthy');
   }, project);
   const { code, stdout } = await runCli(['status', '--project', project]);
   expect([code, stdout.split('\n', 1)[0]]).toEqual([0, expect.stringMatching(/^OK/)]);

@@ -2,6 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { base64, etcdPrefixRange, openEtcdGateway } from '../../../../source/systems/etcd/ask/gateway.ts';
 import { startHttp } from '../../../drills/fake-etcd.ts';
 import { accessTo } from '../../fake-server.ts';
+import { codedError } from '../../redis/coded.ts';
 
 const credentials = { username: 'root', password: 'a secret' };
 
@@ -39,16 +40,13 @@ test('credentials cause no error when authentication is disabled', async () => {
 });
 
 test.each([
-  [{ status: 500, body: { error: 'etcdserver: no leader' } }, 'rejected', /etcd1 .* said no: etcdserver: no leader/],
-  [{ status: 404, body: 'not here' }, 'rejected', /no JSON gateway/],
-  [{ status: 200, body: '<html>' }, 'garbage', /not JSON/],
-  [null, 'timeout', /did not answer within 200 ms/],
-])('the response %j gives the matching error kind and message', async (answer, kind, message) => {
+  [{ status: 500, body: { error: 'etcdserver: no leader' } }, codedError('rejected', 'etcd1', 'etcdserver: no leader')],
+  [{ status: 404, body: 'not here' }, codedError('rejected.no-gateway', 'etcd1')],
+  [{ status: 200, body: '<html>' }, codedError('garbage.not-json', 'etcd1')],
+  [null, codedError('timeout', 'etcd1', '200 ms')],
+])('the response %j gives the matching error code', async (answer, error) => {
   const { port } = await startHttp(() => answer);
-  await expect(open(port).call('/v3/kv/range', {}, 200)).rejects.toMatchObject({
-    kind,
-    message: expect.stringMatching(message),
-  });
+  await expect(open(port).call('/v3/kv/range', {}, 200)).rejects.toMatchObject(error);
 });
 
 test('a watch delivers whole messages regardless of chunk boundaries, and ends when etcd ends it', async () => {
@@ -68,9 +66,9 @@ test('a watch delivers whole messages regardless of chunk boundaries, and ends w
 });
 
 test.each([
-  [{ status: 503, body: 'no leader' }, /HTTP 503, no leader/],
-  [{ status: 200, body: 'hello\n' }, /a line that is not JSON/],
-])('a watch rejects on the response %j', async (answer, message) => {
+  [{ status: 503, body: 'no leader' }, codedError('rejected.http-status', '503', 'no leader')],
+  [{ status: 200, body: 'hello\n' }, codedError('garbage.not-json')],
+])('a watch rejects on the response %j', async (answer, error) => {
   const { port } = await startHttp(() => answer);
-  await expect(open(port).watch({ key: base64('x') }, () => undefined)).rejects.toThrow(message);
+  await expect(open(port).watch({ key: base64('x') }, () => undefined)).rejects.toMatchObject(error);
 });

@@ -4,6 +4,7 @@ import { openEtcdProbe } from '../../../../source/systems/etcd/ask/probe.ts';
 import { parseEtcdMemberList, parseStatus } from '../../../../source/systems/etcd/ask/responses.ts';
 import { accessTo, startServer } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
+import { codedError } from '../../redis/coded.ts';
 
 type EtcdFixture = { readonly status: IStatusResponse; readonly members: IMemberListResponse };
 const read = (situation: string) => fixture<EtcdFixture>('etcd', situation);
@@ -30,11 +31,11 @@ test('a follower names its leader', () => {
 
 test('the member list holds ids, names and addresses', () => {
   const { status, members } = read('healthy-leader');
-  const roster = parseEtcdMemberList(members);
-  expect(roster.map((peer) => peer.name).sort()).toEqual(['etcd1', 'etcd2', 'etcd3']);
-  expect(roster.map((peer) => peer.memberId)).toContain(parseStatus(status).memberId);
-  expect(roster[0]?.clientUrls[0]).toMatch(/^http:\/\/172\.28\.1\.\d:2379$/);
-  expect(roster[0]?.peerUrls[0]).toMatch(/:2380$/);
+  const peers = parseEtcdMemberList(members);
+  expect(peers.map((peer) => peer.name).sort()).toEqual(['etcd1', 'etcd2', 'etcd3']);
+  expect(peers.map((peer) => peer.memberId)).toContain(parseStatus(status).memberId);
+  expect(peers[0]?.clientUrls[0]).toMatch(/^http:\/\/172\.28\.1\.\d:2379$/);
+  expect(peers[0]?.peerUrls[0]).toMatch(/:2380$/);
 });
 
 test('a status without a leader, as after a quorum loss, is still valid', () => {
@@ -82,7 +83,9 @@ test('fields that etcd before 3.4 omits are null', () => {
 
 test('a status without a member id is rejected as unreadable', () => {
   const status = { ...read('healthy-leader').status, header: null } as unknown as IStatusResponse;
-  expect(() => parseStatus(status, 'etcd1')).toThrow(/^etcd1 answered something that cannot be read/);
+  expect(() => parseStatus(status, 'etcd1')).toThrow(
+    expect.objectContaining(codedError('garbage', 'etcd1', 'member ID')),
+  );
 });
 
 test('without a JSON gateway, the probe immediately falls back to gRPC on the same port', async () => {

@@ -5,13 +5,14 @@ import {
   redisSwitchoverUndo,
 } from '../../../../source/systems/redis/actions/switchover-cleanup.ts';
 import { startSentinels } from '../../../actions/fake-sentinels.ts';
+import { codedError } from '../coded.ts';
 
 test('pauses writes from before the failover until the old master is a replica, then restores the priorities', async () => {
   const { access, log, node } = await startSentinels();
   const steps: string[] = [];
   const before = Date.now();
   const { at, text } = await switchOverRedis({ access, candidate: 'redis3', onStep: (step) => steps.push(step.text) });
-  expect(text).toBe('redis3 is master instead of redis1');
+  expect(text).toMatch(/^redis3 .*redis1/);
   expect(at).toBeGreaterThanOrEqual(before);
   expect(at).toBeLessThanOrEqual(Date.now());
   expect(log).toEqual([
@@ -27,16 +28,7 @@ test('pauses writes from before the failover until the old master is a replica, 
     'redis3 config rewrite',
   ]);
   expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.3', paused: false });
-  expect(steps).toEqual([
-    'replica-priority of redis3 is 1 for now; a Sentinel looks every 10 s',
-    'sentinel1 prefers redis3',
-    'redis1 lets writes wait',
-    'redis3 has everything, up to offset 500',
-    'redis3 is promoted',
-    'redis1 follows redis3, and refuses the writes that waited',
-    'the Sentinels agree on redis3, and the others follow it',
-    'replica-priority of redis3 is 100 again',
-  ]);
+  expect(steps).toMatchSnapshot();
 });
 
 test('does not change priorities if the candidate is already preferred', async () => {
@@ -79,12 +71,14 @@ test('restores the priorities if aborted while waiting for a Sentinel', async ()
 test('without a candidate, promotes the replica with the highest offset', async () => {
   const { access, node } = await startSentinels();
   node('redis3').offset = 600;
-  expect((await switchOverRedis({ access, candidate: null })).text).toBe('redis3 is master instead of redis1');
+  expect((await switchOverRedis({ access, candidate: null })).text).toMatch(/^redis3 .*redis1/);
 });
 
 test('if the Sentinel refuses, writes resume on the old master and the priorities are restored', async () => {
   const { access, log, node } = await startSentinels({ failover: new Error('INPROG Failover already in progress') });
-  await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toThrow(/said no: INPROG/);
+  await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject(
+    codedError('rejected', 'INPROG'),
+  );
   expect(node('redis1')).toMatchObject({ role: 'master', paused: false });
   expect(node('redis2')).toMatchObject({ role: 'slave', priority: 100 });
   expect(log.some((line) => line.includes('replicaof'))).toBe(false);
@@ -102,17 +96,16 @@ test('if the failover completes after the timeout, writes stay paused until the 
   await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject({ kind: 'timeout' });
   expect(node('redis1')).toMatchObject({ role: 'master', paused: true });
   await expect.poll(() => node('redis2').role).toBe('master');
-  expect(await cleanUpRedisSwitchover(undo, access)).toBe('redis1 follows redis2');
+  expect(await cleanUpRedisSwitchover(undo, access)).toMatch(/^redis1 [a-z ]+ redis2$/);
   expect(node('redis1')).toMatchObject({ role: 'slave', follows: '10.0.0.2', paused: false });
 });
 
 test('does not promote a replica that fails to catch up, and resumes writes', async () => {
   const { access, log, node } = await startSentinels();
   node('redis1').offset = 9_000;
-  await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject({
-    kind: 'timeout',
-    message: 'not within 1.5 s: redis2 has everything',
-  });
+  await expect(switchOverRedis({ access, candidate: 'redis2' })).rejects.toMatchObject(
+    codedError('timeout.condition', '1.5 s', 'redis2', 'caught up'),
+  );
   expect(node('redis1')).toMatchObject({ role: 'master', paused: false });
   expect(node('redis2').priority).toBe(100);
   expect(log).not.toContain('sentinel1 failover');
@@ -121,8 +114,8 @@ test('does not promote a replica that fails to catch up, and resumes writes', as
 test('refuses to start if there are two masters', async () => {
   const { access, log, node } = await startSentinels();
   node('redis2').role = 'master';
-  await expect(switchOverRedis({ access, candidate: 'redis3' })).rejects.toThrow(
-    /^redis1 and redis2 are masters at once/,
+  await expect(switchOverRedis({ access, candidate: 'redis3' })).rejects.toMatchObject(
+    codedError('rejected.split-brain', 'redis1 and redis2'),
   );
   expect(log).toEqual([]);
 });

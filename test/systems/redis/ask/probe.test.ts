@@ -3,6 +3,7 @@ import { openRedisProbe, parseRedisInfo } from '../../../../source/systems/redis
 import { startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
+import { codedError } from '../coded.ts';
 
 const read = (situation: string) => fixture<{ info: string[] }>('redis', situation).info.join('\r\n');
 
@@ -52,7 +53,7 @@ test('checks whether a master refuses writes if its last snapshot failed or it h
   const failed = read('master').replace('rdb_last_bgsave_status:ok', 'rdb_last_bgsave_status:err');
   expect(failed).not.toBe(read('master'));
   const few = `${read('master')}\r\nmin_slaves_good_slaves:1`;
-  const table: [info: string, ping: string | Error, wanted: string, full: string | undefined, asked: boolean][] = [
+  const table: [info: string, ping: string | Error, wanted: string, full: string | undefined, isPinged: boolean][] = [
     [read('master'), 'PONG', '0', undefined, false],
     [failed, misconf, '0', 'snapshot', true],
     [failed, 'PONG', '0', undefined, true], // stop-writes-on-bgsave-error no
@@ -60,7 +61,7 @@ test('checks whether a master refuses writes if its last snapshot failed or it h
     [few, 'PONG', '1', undefined, true],
     [`${read('master')}\r\nredis_mode:cluster`, 'PONG', '0', 'cluster', true],
   ];
-  for (const [info, ping, wanted, full, asked] of table) {
+  for (const [info, ping, wanted, full, isPinged] of table) {
     const received: string[] = [];
     const server = await startRedis(([name = '', ...args]) => {
       received.push(name);
@@ -70,7 +71,7 @@ test('checks whether a master refuses writes if its last snapshot failed or it h
       return name === 'config' ? [args[1] ?? '', wanted] : 'OK';
     });
     const probe = openRedisProbe(accessTo(server.port), 1_000);
-    expect([(await probe.ask()).full, received.includes('ping')]).toEqual([full, asked]);
+    expect([(await probe.ask()).full, received.includes('ping')]).toEqual([full, isPinged]);
     probe.close();
   }
 });
@@ -102,8 +103,10 @@ test('sums the keys of all databases', () => {
   expect(parseRedisInfo(info).keys).toBe(42);
 });
 
-test('rejects INFO output without a role as garbage', () => {
-  expect(() => parseRedisInfo('redis_version:8.0.2\r\n', 'redis1')).toThrow(/^redis1 answered something/);
+test('rejects INFO output without a role as an invalid response', () => {
+  expect(() => parseRedisInfo('redis_version:8.0.2\r\n', 'redis1')).toThrow(
+    expect.objectContaining(codedError('garbage', 'redis1')),
+  );
 });
 
 test('each poll is a single socket write over a persistent connection', async () => {
@@ -120,14 +123,14 @@ test('each poll is a single socket write over a persistent connection', async ()
 });
 
 test.each([
-  ['NOAUTH Authentication required.', 'unauthorized', 'asks for a password, and none was found'],
+  ['NOAUTH Authentication required.', 'unauthorized.no-password', 'redis1'],
   ["NOPERM User x has no permissions to run the 'info' command", 'unauthorized'],
   ['LOADING Redis is loading the dataset in memory', 'rejected'],
   ['ERR max number of clients reached', 'rejected'],
-] as const)('%s is %s', async (text, kind, message: string = text) => {
+] as const)('%s is %s', async (text, code, message: string = text) => {
   const server = await startRedis(() => new Error(text));
   const probe = openRedisProbe(accessTo(server.port), 1000);
-  await expect(probe.ask()).rejects.toMatchObject({ kind, message: expect.stringContaining(message) });
+  await expect(probe.ask()).rejects.toMatchObject(codedError(code, message));
   probe.close();
 });
 
@@ -161,16 +164,16 @@ test('ignores a password that Redis does not require, without writing to the con
 });
 
 test('falls back to plain INFO for Redis 6, which accepts only one section', async () => {
-  const asked: number[] = [];
+  const sectionCounts: number[] = [];
   const server = await startRedis((command) => {
     if (command[0] !== 'info') return 'OK';
-    asked.push(command.length - 1);
+    sectionCounts.push(command.length - 1);
     return command.length > 2 ? new Error('ERR syntax error') : read('replica');
   });
   const probe = openRedisProbe(accessTo(server.port), 1000);
   expect((await probe.ask()).role).toBe('slave');
   await probe.ask();
-  expect(asked).toEqual([7, 0, 0]);
+  expect(sectionCounts).toEqual([7, 0, 0]);
   probe.close();
 });
 

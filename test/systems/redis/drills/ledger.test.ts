@@ -10,26 +10,32 @@ const slave: Reply = ['slave', '10.0.0.1', 6379, 'connected', 100];
 
 /** A fake Redis with one set, which supports only the commands that a ledger sends. */
 function redisWith({ role = () => master, sadd }: { role?: () => Reply; sadd?: (id: string) => Reply | null } = {}) {
-  const kept = new Set<string>();
+  const stored = new Set<string>();
   const commands: string[][] = [];
   const answer = (command: readonly string[]): Reply => {
     commands.push([...command]);
     const [name = '', second = '', third = ''] = command;
     if (name === 'role') return role();
     if (name === 'config') return [third, { 'maxmemory-policy': 'noeviction', appendonly: 'yes' }[third] ?? '0'];
-    if (name === 'smembers') return [...kept];
-    if (name === 'unlink') return kept.clear() ?? 1;
-    if (name === 'exists') return Math.min(kept.size, 1);
+    if (name === 'smembers') return [...stored];
+    if (name === 'unlink') return stored.clear() ?? 1;
+    if (name === 'exists') return Math.min(stored.size, 1);
     if (name !== 'sadd') return 1;
     const refusal = third === 'began' ? null : (sadd?.(third) ?? null);
-    if (refusal === null) kept.add(third);
+    if (refusal === null) stored.add(third);
     return refusal ?? (second === '' ? 0 : 1);
   };
-  return { kept, commands, start: () => startRedis(answer) };
+  return { stored, commands, start: () => startRedis(answer) };
 }
 
-async function ledgerOf(port: number, deadlineMs = 300, most = 3): Promise<Ledger> {
-  const ledger = await openLedger('redis', { access: [accessTo(port)], run: 'r1', perSecond: 50, deadlineMs, most });
+async function ledgerOf(port: number, deadlineMs = 300, maxAttempts = 3): Promise<Ledger> {
+  const ledger = await openLedger('redis', {
+    access: [accessTo(port)],
+    run: 'r1',
+    perSecond: 50,
+    deadlineMs,
+    most: maxAttempts,
+  });
   onTestFinished(() => ledger.close());
   return ledger;
 }
@@ -53,7 +59,7 @@ test('writes that a master stores are acknowledged, read back and cleaned up', a
   expect(outcomes(ledger)).toEqual(['acked', 'acked', 'acked']);
   expect(await ledger.read('redis1')).toEqual(new Set(['r1-1', 'r1-2', 'r1-3']));
   await ledger.clean();
-  expect(redis.kept.size).toBe(0);
+  expect(redis.stored.size).toBe(0);
 });
 
 test('reports each acknowledged write that was not stored as lost', async () => {
@@ -146,18 +152,18 @@ test('polls a replica but does not write to it until it becomes a master', async
 
 test('cleans up both masters if there are two', async () => {
   const [old, promoted] = [redisWith(), redisWith()];
-  for (const { kept } of [old, promoted]) kept.add('r1-1');
+  for (const { stored } of [old, promoted]) stored.add('r1-1');
   await cleanLedger('redis', 'r1', [accessTo((await old.start()).port), accessTo((await promoted.start()).port)]);
-  expect([old.kept.size, promoted.kept.size]).toEqual([0, 0]);
+  expect([old.stored.size, promoted.stored.size]).toEqual([0, 0]);
 });
 
 test('cleans up a replica that is being promoted once it is a master', async () => {
   let roleQueries = 0;
   const old = redisWith();
   const next = redisWith({ role: () => (++roleQueries > 2 ? master : slave) });
-  next.kept.add('r1-1');
+  next.stored.add('r1-1');
   await cleanLedger('redis', 'r1', [accessTo((await old.start()).port), accessTo((await next.start()).port)]);
-  expect(next.kept.size).toBe(0);
+  expect(next.stored.size).toBe(0);
 });
 
 test('cleanup fails while a replica is not connected to its master', async () => {
@@ -165,9 +171,9 @@ test('cleanup fails while a replica is not connected to its master', async () =>
   const connections = [redisWith(), redisWith({ role: () => disconnected })].map(async ({ start }) =>
     accessTo((await start()).port),
   );
-  await expect(cleanLedger('redis', 'r1', await Promise.all(connections))).rejects.toThrow(
-    /does not follow its master yet/,
-  );
+  await expect(cleanLedger('redis', 'r1', await Promise.all(connections))).rejects.toMatchObject({
+    code: 'precondition.ledger-not-deleted',
+  });
 });
 
 test('opening and cleaning up fail with connection refused on a closed port', async () => {
@@ -177,5 +183,5 @@ test('opening and cleaning up fail with connection refused on a closed port', as
 });
 
 test.each(['', 'a b', 'x"; drop schema public', 'a'.repeat(49)])('rejects the run name %j', async (run) => {
-  await expect(cleanLedger('redis', run, [accessTo(1)])).rejects.toThrow(/^not a run's name/);
+  await expect(cleanLedger('redis', run, [accessTo(await closedPort())])).rejects.toThrow('invalid run id');
 });

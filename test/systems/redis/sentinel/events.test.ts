@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { SentinelMaster } from '../../../../source/base/usage.ts';
 import { createSentinelEventReader } from '../../../../source/systems/redis/sentinel/events.ts';
 import { threeMembersOf } from '../../../drills/signals.ts';
+import { coded } from '../coded.ts';
 
 const address = (name: string) => `10.0.0.${name.at(-1)} 6379`;
 const master = (name: string, more: Partial<SentinelMaster> = {}): SentinelMaster => ({
@@ -26,16 +27,14 @@ function agreeingSentinels() {
   const members = threeMembersOf('redis');
   const reader = createSentinelEventReader(() => members);
   for (const n of [1, 2, 3]) reader.seed(`sentinel${n}`, [master('redis1')]);
-  const lines = (events: ReturnType<typeof reader.read>) => events.map(({ text }) => text);
-  const hear = (by: number, channel: string, message: string) => lines(reader.read(`sentinel${by}`, channel, message));
+  const receive = (by: number, channel: string, message: string) => reader.read(`sentinel${by}`, channel, message);
   return {
     reader,
-    hear,
-    lines,
+    receive,
     switched: (by: number, from: string, to: string) =>
-      hear(by, '+switch-master', `paws ${address(from)} ${address(to)}`),
+      receive(by, '+switch-master', `paws ${address(from)} ${address(to)}`),
     flag: (by: number, sign: '+' | '-', flag: string, name = 'redis1') =>
-      hear(by, `${sign}${flag}`, `master paws ${address(name)}`),
+      receive(by, `${sign}${flag}`, `master paws ${address(name)}`),
   };
 }
 
@@ -47,7 +46,7 @@ describe('identical messages from several Sentinels', () => {
       source: 'redis',
       by: 'sentinel2',
       subject: 'redis2',
-      text: 'redis2 is master (was redis1)',
+      code: 'redis.leader-changed',
       mark: 'elected',
       fact: { topic: 'redis.master', value: 'redis2' },
     });
@@ -58,17 +57,17 @@ describe('identical messages from several Sentinels', () => {
   test('a later failover and a failback are each reported', () => {
     const { switched } = agreeingSentinels();
     expect(switched(1, 'redis1', 'redis2')).toHaveLength(1);
-    expect(switched(1, 'redis2', 'redis1')).toEqual(['redis1 is master (was redis2)']);
+    expect(switched(1, 'redis2', 'redis1')).toEqual([coded('redis.leader-changed', 'redis1', 'redis2')]);
     expect(switched(2, 'redis1', 'redis2')).toHaveLength(1);
   });
 
   test('a down flag is reported when the first Sentinel sets it and when the last one clears it', () => {
     const { flag } = agreeingSentinels();
-    expect(flag(2, '+', 'sdown')).toEqual(['+s_down redis1 · sentinel2']);
+    expect(flag(2, '+', 'sdown')).toEqual([coded('sentinel.sdown', 'redis1', 'sentinel2')]);
     expect(flag(1, '+', 'sdown')).toEqual([]);
-    expect(flag(1, '+', 'odown')).toEqual(['+o_down redis1 · sentinel1']);
+    expect(flag(1, '+', 'odown')).toEqual([coded('sentinel.odown', 'redis1', 'sentinel1')]);
     expect(flag(1, '-', 'sdown')).toEqual([]);
-    expect(flag(2, '-', 'sdown')).toEqual(['−s_down redis1 · sentinel2']);
+    expect(flag(2, '-', 'sdown')).toEqual([coded('sentinel.sdown-cleared', 'redis1', 'sentinel2')]);
   });
 
   test('a promotion clears the down flags of the new master', () => {
@@ -76,7 +75,7 @@ describe('identical messages from several Sentinels', () => {
     flag(1, '+', 'sdown');
     switched(1, 'redis1', 'redis2');
     switched(1, 'redis2', 'redis1');
-    expect(flag(2, '+', 'sdown')).toEqual(['+s_down redis1 · sentinel2']);
+    expect(flag(2, '+', 'sdown')).toEqual([coded('sentinel.sdown', 'redis1', 'sentinel2')]);
   });
 });
 
@@ -85,8 +84,10 @@ describe('a Sentinel that disagrees', () => {
     const { switched } = agreeingSentinels();
     switched(1, 'redis1', 'redis2');
     switched(2, 'redis1', 'redis2');
-    expect(switched(3, 'redis1', 'redis3')).toEqual(['sentinel3 says redis3, the others redis2']);
-    expect(switched(3, 'redis3', 'redis2')).toEqual(['Sentinels agree on redis2']);
+    expect(switched(3, 'redis1', 'redis3')).toEqual([
+      coded('sentinel.leader-disagreement', 'sentinel3', 'redis3', 'redis2'),
+    ]);
+    expect(switched(3, 'redis3', 'redis2')).toEqual([coded('sentinel.leader-agreed', 'redis2')]);
   });
 });
 
@@ -97,11 +98,9 @@ test('several masters monitored by the same Sentinels are tracked separately', (
     reader.seed(by, [master('redis3', { name: 'other' }), master('redis1')]);
   }
   const [switched] = reader.read('sentinel1', '+switch-master', `paws ${address('redis1')} ${address('redis2')}`);
-  expect(switched?.text).toBe('redis2 is master (was redis1)');
+  expect(switched).toEqual(coded('redis.leader-changed', 'redis2', 'redis1'));
   const views = [master('redis3', { name: 'other' }), master('redis2', { configEpoch: 5 })];
-  expect(reader.compare('sentinel2', views, false).map(({ text }) => text)).toEqual([
-    'sentinel2 is listened to again; failovers may be missing: epoch 4 → 5',
-  ]);
+  expect(reader.compare('sentinel2', views, false)).toEqual([coded('sentinel.reconnected', 'sentinel2', '4 → 5')]);
 });
 
 describe('filtering messages that are irrelevant to this stack', () => {
@@ -110,58 +109,64 @@ describe('filtering messages that are irrelevant to this stack', () => {
     ['+sdown', 'master other 10.9.9.9 6379'],
     ['+sdown', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379'],
     ['+vote-for-leader', '5f3a 7'],
-  ])('%s %s is no event', (channel, message) => {
-    expect(agreeingSentinels().hear(1, channel, message)).toEqual([]);
+  ])('%s %s produces no event', (channel, message) => {
+    expect(agreeingSentinels().receive(1, channel, message)).toEqual([]);
   });
 
   test.each([
-    ['+tilt', '#tilt mode entered', 'sentinel1 is in TILT'],
-    ['-tilt', '#tilt mode exited', 'sentinel1 has left TILT'],
-    ['+elected-leader', `master paws ${address('redis1')}`, 'sentinel1 leads the failover of redis1'],
-    ['+promoted-slave', `slave x ${address('redis2')} @ paws ${address('redis1')}`, 'redis2 is promoted'],
+    ['+tilt', '#tilt mode entered', coded('sentinel.tilt-entered', 'sentinel1')],
+    ['-tilt', '#tilt mode exited', coded('sentinel.tilt-exited', 'sentinel1')],
+    ['+elected-leader', `master paws ${address('redis1')}`, coded('sentinel.failover-started', 'sentinel1', 'redis1')],
+    [
+      '+promoted-slave',
+      `slave x ${address('redis2')} @ paws ${address('redis1')}`,
+      coded('sentinel.replica-promoted', 'redis2'),
+    ],
     [
       '-failover-abort-no-good-slave',
       `master paws ${address('redis1')}`,
-      'failover of redis1 given up: no replica is good enough',
+      coded('sentinel.failover-aborted', 'redis1', 'replica'),
     ],
-  ])('%s is', (channel, message, text) => {
-    expect(agreeingSentinels().hear(1, channel, message)).toEqual([text]);
+  ])('%s produces an event', (channel, message, event) => {
+    expect(agreeingSentinels().receive(1, channel, message)).toEqual([event]);
   });
 });
 
 describe('resubscribing to a Sentinel after an interruption', () => {
+  const nothingMissed = expect.objectContaining({ code: 'sentinel.reconnected', subject: 'sentinel3', level: 'info' });
+
   test('reports that nothing was missed if another Sentinel stayed subscribed', () => {
-    const { reader, lines, switched } = agreeingSentinels();
+    const { reader, switched } = agreeingSentinels();
     switched(1, 'redis1', 'redis2');
     const events = reader.compare('sentinel3', [master('redis2', { configEpoch: 5 })], true);
-    expect(lines(events)).toEqual(['sentinel3 is listened to again; nothing was missed']);
+    expect(events).toEqual([nothingMissed]);
   });
 
   test('reports that nothing was missed if its state is unchanged', () => {
-    const { reader, lines } = agreeingSentinels();
+    const { reader } = agreeingSentinels();
     const events = reader.compare('sentinel3', [master('redis1')], false);
-    expect(lines(events)).toEqual(['sentinel3 is listened to again; nothing was missed']);
+    expect(events).toEqual([nothingMissed]);
   });
 
   test('clears its outdated s_down flag, so that the next s_down is reported too', () => {
-    const { reader, lines, flag } = agreeingSentinels();
+    const { reader, flag } = agreeingSentinels();
     flag(3, '+', 'sdown');
     reader.lost('sentinel3');
-    expect(lines(reader.compare('sentinel3', [master('redis1')], true))).toEqual([
-      '−s_down redis1 · sentinel3',
-      'sentinel3 is listened to again; nothing was missed',
+    expect(reader.compare('sentinel3', [master('redis1')], true)).toEqual([
+      coded('sentinel.sdown-cleared', 'redis1', 'sentinel3'),
+      nothingMissed,
     ]);
-    expect(flag(2, '+', 'sdown')).toEqual(['+s_down redis1 · sentinel2']);
+    expect(flag(2, '+', 'sdown')).toEqual([coded('sentinel.sdown', 'redis1', 'sentinel2')]);
   });
 
   test('reports a missed master change or a possible failover and failback if no other Sentinel was subscribed', () => {
-    const { reader, lines, switched } = agreeingSentinels();
-    expect(lines(reader.compare('sentinel3', [master('redis1', { configEpoch: 6 })], false))).toEqual([
-      'sentinel3 is listened to again; failovers may be missing: epoch 4 → 6',
+    const { reader, switched } = agreeingSentinels();
+    expect(reader.compare('sentinel3', [master('redis1', { configEpoch: 6 })], false)).toEqual([
+      coded('sentinel.reconnected', 'sentinel3', '4 → 6'),
     ]);
-    expect(lines(reader.compare('sentinel2', [master('redis2', { configEpoch: 7 })], false))).toEqual([
-      'redis2 is master (was redis1)',
-      'sentinel2 is listened to again; meanwhile redis2 became master',
+    expect(reader.compare('sentinel2', [master('redis2', { configEpoch: 7 })], false)).toEqual([
+      coded('redis.leader-changed', 'redis2', 'redis1'),
+      coded('sentinel.reconnected', 'sentinel2', 'redis2'),
     ]);
     expect(switched(1, 'redis1', 'redis2')).toEqual([]);
   });

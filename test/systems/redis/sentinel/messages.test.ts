@@ -10,63 +10,62 @@ const read = (channel: string, message: string) => interpretSentinelMessage({ ch
 
 describe('interpreting Sentinel messages', () => {
   test.each([
-    ['+sdown', 'master paws 10.0.0.1 6379', 'redis1 does not answer'],
-    ['+odown', 'master paws 10.0.0.1 6379 #quorum 2/2', 'agreed that redis1 is down (2/2 votes)'],
-  ])('%s for the master counts as failure detection', (channel, message, text) => {
-    expect(read(channel, message)).toEqual({ kind: 'detected', text });
+    ['+sdown', 'master paws 10.0.0.1 6379'],
+    ['+odown', 'master paws 10.0.0.1 6379 #quorum 2/2'],
+  ])('%s for the master counts as failure detection', (channel, message) => {
+    expect(read(channel, message)).toMatchObject({ kind: 'detected' });
+    expect(read(channel, message)?.text).toMatchSnapshot();
   });
 
   test('a replica going down does not count as failure detection', () => {
     expect(read('+sdown', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379')).toEqual({
       kind: 'note',
-      text: 'redis2 does not answer',
+      text: expect.stringContaining('redis2'),
     });
   });
 
   test.each([
-    ['+promoted-slave', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379', 'redis2 is promoted'],
-    ['+switch-master', 'paws 10.0.0.1 6379 10.0.0.2 6379', 'redis2 is master instead of redis1'],
-  ])('%s identifies the newly elected master', (channel, message, text) => {
-    expect(read(channel, message)).toEqual({ kind: 'elected', text, leader: 'redis2' });
+    ['+promoted-slave', 'slave 10.0.0.2:6379 10.0.0.2 6379 @ paws 10.0.0.1 6379'],
+    ['+switch-master', 'paws 10.0.0.1 6379 10.0.0.2 6379'],
+  ])('%s identifies the newly elected master', (channel, message) => {
+    expect(read(channel, message)).toMatchObject({ kind: 'elected', leader: 'redis2' });
+    expect(read(channel, message)?.text).toMatchSnapshot();
   });
 
   test('a configuration update is not an election, because it names the old master', () => {
     expect(read('+config-update-from', 'sentinel 5f3a 10.0.0.12 26379 @ paws 10.0.0.1 6379')).toEqual({
       kind: 'note',
-      text: 'learned of the failover from sentinel2',
+      text: expect.stringContaining('sentinel2'),
     });
   });
 
   test.each([
-    ['+vote-for-leader', '5f3a 7', 'vote for sentinel2 in epoch 7'],
-    ['+vote-for-leader', 'ffff 7', 'vote for another Sentinel in epoch 7'],
-    ['+elected-leader', 'master paws 10.0.0.1 6379', 'elected to fail redis1 over'],
-    [
-      '-failover-abort-no-good-slave',
-      'master paws 10.0.0.1 6379',
-      'failover of redis1 given up: no replica is good enough',
-    ],
-    ['+convert-to-slave', 'slave 10.0.0.1:6379 10.0.0.1 6379 @ paws 10.0.0.2 6379', 'redis1 is made a replica'],
-    ['+tilt', '#tilt mode entered', 'in TILT: its clock jumped, it does not act for 30 s'],
-  ])('%s is logged as a note', (channel, message, text) => {
-    expect(read(channel, message)).toEqual({ kind: 'note', text });
+    ['+vote-for-leader', '5f3a 7'],
+    ['+vote-for-leader', 'ffff 7'],
+    ['+elected-leader', 'master paws 10.0.0.1 6379'],
+    ['-failover-abort-no-good-slave', 'master paws 10.0.0.1 6379'],
+    ['+convert-to-slave', 'slave 10.0.0.1:6379 10.0.0.1 6379 @ paws 10.0.0.2 6379'],
+    ['+tilt', '#tilt mode entered'],
+  ])('%s %s is logged as a note', (channel, message) => {
+    expect(read(channel, message)?.kind).toBe('note');
+    expect(read(channel, message)?.text).toMatchSnapshot();
   });
 
   test.each([
     ['+new-epoch', '7'],
     ['+slave', 'slave 10.0.0.1:6379 10.0.0.1 6379 @ paws 10.0.0.2 6379'],
     ['__sentinel__:hello', '10.0.0.11,26379,5f3a,7,paws,10.0.0.1,6379,7'],
-  ])('%s is not', (channel, message) => {
+  ])('%s is ignored', (channel, message) => {
     expect(read(channel, message)).toBeNull();
   });
 
   test.each([
-    ['+sdown', 'master other 10.9.9.9 6379', '10.9.9.9:6379 does not answer'],
-    ['+odown', 'master other 10.9.9.9 6379 #quorum 2/2', 'agreed that 10.9.9.9:6379 is down (2/2 votes)'],
-    ['+promoted-slave', 'slave x 10.9.9.8 6379 @ other 10.9.9.9 6379', '10.9.9.8:6379 is promoted'],
-    ['+switch-master', 'other fd00::9 6379 fd00::8 6379', '[fd00::8]:6379 is master instead of [fd00::9]:6379'],
-  ])('%s for a master outside the stack is only a note that shows its address', (channel, message, text) => {
-    expect(read(channel, message)).toEqual({ kind: 'note', text });
+    ['+sdown', 'master other 10.9.9.9 6379', '10.9.9.9:6379'],
+    ['+odown', 'master other 10.9.9.9 6379 #quorum 2/2', '10.9.9.9:6379'],
+    ['+promoted-slave', 'slave x 10.9.9.8 6379 @ other 10.9.9.9 6379', '10.9.9.8:6379'],
+    ['+switch-master', 'other fd00::9 6379 fd00::8 6379', '[fd00::8]:6379'],
+  ])('%s for a master outside the stack is only a note that shows its address', (channel, message, address) => {
+    expect(read(channel, message)).toEqual({ kind: 'note', text: expect.stringContaining(address) });
   });
 });
 

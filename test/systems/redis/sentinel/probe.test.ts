@@ -8,6 +8,7 @@ import {
 import { type Reply, startRedis } from '../../fake-redis.ts';
 import { accessTo } from '../../fake-server.ts';
 import { fixture } from '../../fixture.ts';
+import { codedError } from '../coded.ts';
 
 type Recorded = {
   readonly myId: string;
@@ -84,15 +85,17 @@ test('both a success and an error from CKQUORUM are valid results', () => {
 });
 
 test('a Redis server that is not a Sentinel is rejected as an invalid response', () => {
-  expect(() => parseSentinel('', '# Sentinel\r\n', [], 'redis1')).toThrow(/a Redis, but not a Sentinel/);
+  expect(() => parseSentinel('', '# Sentinel\r\n', [], 'redis1')).toThrow(
+    expect.objectContaining(codedError('garbage', 'redis1', 'not a Sentinel')),
+  );
 });
 
 /** Starts a fake Sentinel that serves the recorded replies and logs the commands it receives. */
 async function serve(recorded: () => Recorded) {
-  const asked: string[] = [];
+  const commands: string[] = [];
   const redis = await startRedis((command) => {
     const text = command.slice(0, 2).join(' ');
-    asked.push(text);
+    commands.push(text);
     const { myId, info, masters, replicas, sentinels, ckquorum } = recorded();
     const quorum = typeof ckquorum === 'string' ? ckquorum : new Error(ckquorum.error);
     const replies: Record<string, Reply> = {
@@ -105,11 +108,11 @@ async function serve(recorded: () => Recorded) {
     };
     return replies[text] ?? 'OK';
   });
-  return { redis, asked };
+  return { redis, commands };
 }
 
 test('a poll takes one round trip once the master is known', async () => {
-  const { redis, asked } = await serve(() => read('replica-down'));
+  const { redis, commands } = await serve(() => read('replica-down'));
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
   const first = await probe.ask();
   expect(first.masters[0]).toMatchObject({ usable: { ok: true } });
@@ -120,7 +123,7 @@ test('a poll takes one round trip once the master is known', async () => {
   const second = await probe.ask();
   expect(redis.writes() - before).toBe(1);
   expect(second).toEqual(first);
-  expect(asked.filter((text) => text === 'sentinel ckquorum')).toHaveLength(1);
+  expect(commands.filter((text) => text === 'sentinel ckquorum')).toHaveLength(1);
   probe.close();
 });
 
@@ -142,13 +145,13 @@ test('the details of a new master are fetched in the same poll', async () => {
 test('a failed quorum check is repeated on the next poll', async () => {
   const recorded = read('replica-down');
   let current: Recorded = { ...recorded, ckquorum: { error: 'NOQUORUM 1 usable Sentinels.' } };
-  const { redis, asked } = await serve(() => current);
+  const { redis, commands } = await serve(() => current);
   const probe = openSentinelProbe(accessTo(redis.port, 'sentinel'), 1000);
   expect((await probe.ask()).masters).toMatchObject([{ usable: { ok: false } }]);
   current = recorded;
   expect((await probe.ask()).masters).toMatchObject([{ usable: { ok: true } }]);
   await probe.ask();
-  expect(asked.filter((text) => text === 'sentinel ckquorum')).toHaveLength(2);
+  expect(commands.filter((text) => text === 'sentinel ckquorum')).toHaveLength(2);
   probe.close();
 });
 
