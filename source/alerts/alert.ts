@@ -147,7 +147,7 @@ function withComponent(alerts: readonly Alert[], part: StackComponent, now: numb
 
 function reasonFields(reasons: readonly Reason[]): Pick<Alert, 'reasons' | 'reasonCodes'> {
   const first = reasons.slice(0, maxReasons);
-  return { reasons: first.map(({ text }) => text), reasonCodes: first.map(({ code, system }) => code ?? system) };
+  return { reasons: first.map(({ text }) => text), reasonCodes: first.map(({ code }) => code) };
 }
 
 function withReasons(alert: Alert, reasons: readonly Reason[], now: number): Alert {

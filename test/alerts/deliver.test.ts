@@ -204,7 +204,7 @@ test.each([
   ['{ webhook: localhost/s3cret }', 'usage.invalid-receiver', 'http://'],
   ['{ webhook: "http://me:s3cret%@localhost" }', 'usage.invalid-receiver', '%25'],
   ['{ webhook: [s3cret] }', 'usage.invalid-receiver', '{ url, header }'],
-  ['{ webhook: $s3cret }', 'usage.unset-variable', 'not set'],
+  ['{ webhook: $s3cret }', 'usage.unset-variable', 'notify.webhook'],
   ['{ webhook: { url: "http://localhost", header: s3cret } }', 'usage.invalid-receiver', 'Name: value'],
 ])('notify: %s is rejected without quoting the value', async (text, code, hint) => {
   const error = await fromFile(text).catch((thrown: unknown) => thrown);
