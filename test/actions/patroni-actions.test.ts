@@ -32,7 +32,7 @@ test('the requests sent are exactly those shown in the preview', async () => {
   const given = fake.running(targets);
   const { literal } = await findAction('patroni.restart').preview(given);
   await findAction('patroni.restart').run(given);
-  expect(literal).toEqual(['POST /restart {}   # at patroni3', 'POST /restart {}   # at patroni1']);
+  expect(literal).toEqual(['POST /restart {}   # on patroni3', 'POST /restart {}   # on patroni1']);
   expect(patroni.changes).toEqual([
     { member: 'patroni3', request: 'POST /restart', body: {} },
     { member: 'patroni1', request: 'POST /restart', body: {} },
@@ -66,7 +66,7 @@ test('pending restarts run on the replicas first and on the leader last', async 
     'patroni3 {"restart_pending":true}',
     'patroni2 {"restart_pending":true}',
   ]);
-  expect(result).toBe('Postgres of patroni3 and patroni2 restarted; nobody waits for a restart');
+  expect(result).toContain('patroni3 and patroni2');
 });
 
 test('after a setting is lowered, a replica that is still pending restarts again after the leader', async () => {
@@ -89,9 +89,10 @@ test('a rejected request is reported with Patroni’s own message', async () => 
     onChange: () => ({ status: 503, body: 'restart conditions are not satisfied' }),
   });
   const { running } = fakeActionDependencies(healthySnapshot(), patroni);
-  await expect(findAction('patroni.restart').run(running([serviceTarget('patroni3')]))).rejects.toThrow(
-    /patroni3 .* said no: HTTP 503, restart conditions are not satisfied/,
-  );
+  await expect(findAction('patroni.restart').run(running([serviceTarget('patroni3')]))).rejects.toMatchObject({
+    code: 'rejected',
+    message: expect.stringMatching(/^patroni3 .*HTTP 503, restart conditions are not satisfied/),
+  });
 });
 
 test('entering maintenance mode completes only when every member reports it', async () => {
@@ -111,7 +112,7 @@ test('entering maintenance mode completes only when every member reports it', as
   fake.change(
     having(healthySnapshot(), reportsPaused('patroni1'), reportsPaused('patroni2'), reportsPaused('patroni3')),
   );
-  expect(await done).toBe('Patroni is in maintenance mode: nothing is failed over');
+  expect(await done).toContain('in maintenance mode');
 });
 
 test('reinitialising a replica completes when its PostgreSQL has restarted and is streaming', async () => {
@@ -126,7 +127,7 @@ test('reinitialising a replica completes when its PostgreSQL has restarted and i
   const fake = fakeActionDependencies(healthySnapshot(), patroni);
   const result = await findAction('patroni.reinitialise').run(fake.running([serviceTarget('patroni3')]));
   expect(patroni.changes).toEqual([{ member: 'patroni3', request: 'POST /reinitialize', body: { force: true } }]);
-  expect([result, polls]).toEqual(['patroni3 has a new copy of the data and streams', 3]);
+  expect([result, polls]).toEqual([expect.stringMatching(/^patroni3 .*streaming/), 3]);
 });
 
 test('a reinitialised replica is recognised without replication_state, which Patroni 3.0.2 lacks', async () => {
@@ -143,14 +144,14 @@ test('a reinitialised replica is recognised without replication_state, which Pat
     },
   });
   const running = fakeActionDependencies(old, patroni).running([serviceTarget('patroni3')]);
-  expect(await findAction('patroni.reinitialise').run(running)).toBe('patroni3 has a new copy of the data and streams');
+  expect(await findAction('patroni.reinitialise').run(running)).toMatch(/^patroni3 .*streaming/);
 });
 
 test('the leader is never reinitialised', () => {
   const { seen } = fakeActionDependencies(healthySnapshot()).running([]);
-  expect(findAction('patroni.reinitialise').unavailable(serviceTarget('patroni2'), seen)).toBe(
-    'it leads: only a replica can',
-  );
+  const { unavailable } = findAction('patroni.reinitialise');
+  expect(unavailable(serviceTarget('patroni2'), seen)).toContain('leader');
+  expect(unavailable(serviceTarget('patroni3'), seen)).toBeNull();
 });
 
 test('a switchover offers only the candidates that Patroni would accept', async () => {
@@ -158,5 +159,5 @@ test('a switchover offers only the candidates that Patroni would accept', async 
   const { running } = fakeActionDependencies(healthySnapshot(), patroni);
   const preview = await findAction('patroni.switchover').preview(running([clusterTarget('patroni')]));
   expect(preview.choices).toEqual([{ id: 'patroni1', label: 'to patroni1 (sync standby)' }]);
-  expect(preview.effects[1]).toBe('patroni3: not a sync standby, so Patroni would refuse to promote it.');
+  expect(preview.effects[1]).toMatch(/sync standby.*patroni3/);
 });

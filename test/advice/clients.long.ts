@@ -30,7 +30,7 @@ beforeAll(() => Promise.all([installClients(), installServers()]).then(() => {})
 
 const systems = await loadOperableSystems();
 const healthy = report(healthySnapshot());
-const seen = {
+const stackReport = {
   ...healthy,
   patroni: healthy.patroni && { ...healthy.patroni, leader: 'patroni3' },
   redis: healthy.redis && { ...healthy.redis, master: 'redis2', masterName: 'shop' },
@@ -58,7 +58,7 @@ function stringsFor(access: readonly Access[], address: string | null = null): r
       networks: [{ name: 'network', address, aliases: [] }],
     }),
   );
-  return connectionStrings(systems, { access, containers }, seen);
+  return connectionStrings(systems, { access, containers }, stackReport);
 }
 
 const textOf = (all: readonly ConnectionString[], title: string): string =>
@@ -150,7 +150,7 @@ test('every setting recommended after a drill is accepted by its clients', { tim
   const { primary, members } = await postgresStack();
   const all = stringsFor(members);
   const base = (title: string): string => textOf(all, title).replace(/&?(target\w+|connect_timeout)=[\w-]+/g, '');
-  const [libpq, jdbc, one] = [base('psql, libpq: writes'), base('JDBC'), base('the leader now')];
+  const [libpq, jdbc, one] = [base('psql, libpq: writes'), base('JDBC'), base('current leader')];
   const uses: Readonly<Record<string, (setting: string) => readonly Promise<number>[]>> = {
     target_session_attrs: (setting) =>
       [runners.psql, runners.psycopg, runners.pgx].map((runner) => runner(libpq + setting)),
@@ -206,7 +206,7 @@ test.each([
   );
   // The Sentinel list is only one property value, so append it to the full properties; the last line for a key wins.
   const asProperties = (one: ConnectionString): ConnectionString =>
-    one.title === 'in its network: Sentinels'
+    one.title === 'inside the network: Sentinels'
       ? { ...one, secret: `${textOf(all, 'Spring')}\nspring.data.redis.sentinel.nodes=${one.secret}` }
       : one;
   await expectAllToReach(all.map(asProperties), () => master, { SSL_CERT_FILE: ca, NODE_EXTRA_CA_CERTS: ca });

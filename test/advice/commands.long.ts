@@ -76,7 +76,7 @@ test('Redis and Sentinel accept every command', async () => {
   for (const command of commandsLike(/(?<!what )CONFIG (SET [\w-]+ ("[^"]*"|\w+)|REWRITE)/g)) {
     expect.soft(reply(ports.replica, command), command).toBe('OK\n');
   }
-  for (const command of commandsLike(/SENTINEL (RESET( NAME)?(?! \$)|SET NAME( [a-z-]+ (\d+|NUMBER|…))+)(?=[ ,])/g)) {
+  for (const command of commandsLike(/SENTINEL (RESET( NAME)?(?! \$)|SET NAME( [a-z-]+ (\d+|NUMBER|…))+)(?=[ ,.])/g)) {
     expect.soft(reply(ports.sentinel, command), command).toMatch(/^(OK|1)\n$/);
   }
 });

@@ -10,7 +10,7 @@ async function adviceFor(...clients: readonly string[]): Promise<string> {
 }
 
 test.each([
-  ['node (pid 812)', /node-postgres takes only one host.*up proxy/, /target_session_attrs|SQLAlchemy|JDBC/],
+  ['node (pid 812)', /node-postgres.*up proxy/, /target_session_attrs|SQLAlchemy|JDBC/],
   ['python3.11 (pid 812)', /target_session_attrs.*pool_pre_ping/s, /node-postgres|JDBC/],
   ['java (pid 812)', /targetServerType/, /target_session_attrs|node-postgres|SQLAlchemy/],
   ['psql (pid 812)', /target_session_attrs/, /node-postgres|JDBC|SQLAlchemy/],
@@ -21,11 +21,9 @@ test.each([
 });
 
 test('for an unknown driver, each recommended setting names the drivers that support it', async () => {
-  expect(await adviceFor('node')).toMatch(
-    /target_session_attrs.*\(libpq.*targetServerType.*\(JDBC.*node-postgres takes only/,
-  );
+  expect(await adviceFor('node')).toMatch(/target_session_attrs.*\(libpq.*targetServerType.*\(JDBC.*node-postgres/);
 });
 
 test('different clients each get their advice', async () => {
-  expect(await adviceFor('node (pid 1)', 'java (pid 2)')).toMatch(/node-postgres takes only.*targetServerType/s);
+  expect(await adviceFor('node (pid 1)', 'java (pid 2)')).toMatch(/node-postgres.*targetServerType/s);
 });

@@ -67,8 +67,10 @@ test('the server responds in the requested format, and rejects an invalid or occ
   const text = async (accept: string) => (await fetch(url, { headers: { accept } })).text();
   expect(await text('*/*')).toContain('# TYPE paws_top_drills_total counter');
   expect(await text('application/openmetrics-text')).toMatch(/# TYPE paws_top_drills counter.*# EOF\n$/s);
-  await expect(serveMetrics(new URL(url).host, () => null)).rejects.toMatchObject({ kind: 'precondition' });
+  await expect(serveMetrics(new URL(url).host, () => null)).rejects.toMatchObject({
+    code: 'precondition.cannot-listen',
+  });
   for (const wrong of ['', 'localhost', '70000', url]) {
-    await expect(serveMetrics(wrong, () => null)).rejects.toMatchObject({ kind: 'usage' });
+    await expect(serveMetrics(wrong, () => null)).rejects.toMatchObject({ code: 'usage.invalid-value' });
   }
 });

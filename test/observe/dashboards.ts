@@ -8,16 +8,16 @@ const verdicts: ValueLabels = [
   ['degraded', 'orange'],
   ['down', 'red'],
 ];
-const yes: ValueLabels = [
+const yesNo: ValueLabels = [
   ['no', 'red'],
   ['yes', 'green'],
 ];
 const roles: ValueLabels = [
-  ['silent', 'red'],
-  ['follows', 'blue'],
-  ['leads', 'green'],
+  ['no answer', 'red'],
+  ['replica', 'blue'],
+  ['leader', 'green'],
 ];
-const spare: ValueLabels = [['none', 'orange']];
+const tolerance: ValueLabels = [['none', 'orange']];
 
 const rate = (counter: string): string => `rate(${counter}[$__rate_interval])`;
 const inRange = (counter: string): string => `increase(${counter}[$__range])`;
@@ -33,16 +33,16 @@ function commonRows(system: string): readonly (readonly Panel[])[] {
       stat(
         'Leader',
         byMember(
-          `${own('member_leader')} == 1 or on () label_replace(max(${own('member_leader')}), "member", "nobody", "", "")`,
+          `${own('member_leader')} == 1 or on () label_replace(max(${own('member_leader')}), "member", "none", "", "")`,
         ),
         'name',
       ),
-      stat('Members it can lose', bySystem(own('tolerance_members')), spare),
-      stat('Time without writes', bySystem(inRange(own('unwritable_seconds_total'))), 's'),
+      stat('Can lose (members)', bySystem(own('tolerance_members')), tolerance),
+      stat('Downtime', bySystem(inRange(own('unwritable_seconds_total'))), 's'),
     ],
     [
       states('Members', byMember(`${own('member_up')} * (1 + ${own('member_leader')})`), roles),
-      states('Takes writes', bySystem(own('writable')), yes),
+      states('Accepts writes', bySystem(own('writable')), yesNo),
     ],
   ];
 }
@@ -51,17 +51,17 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
   overview: dashboard('Overview', [
     [
       stat('Verdict', { stack: 'paws_top_stack_verdict' }, verdicts),
-      stat('Members they can lose', bySystem('paws_top_tolerance_members'), spare),
-      stat('Time without writes', bySystem(inRange('paws_top_unwritable_seconds_total')), 's'),
+      stat('Can lose (members)', bySystem('paws_top_tolerance_members'), tolerance),
+      stat('Downtime', bySystem(inRange('paws_top_unwritable_seconds_total')), 's'),
     ],
     [
       states('Verdicts', bySystem('paws_top_verdict'), verdicts),
-      states('Takes writes', bySystem('paws_top_writable'), yes),
+      states('Accepts writes', bySystem('paws_top_writable'), yesNo),
     ],
     [stat('Incidents by cause', { '{{cause}}': `sum by (cause) (${inRange('paws_top_incidents_total')})` })],
     [
       stat('Drills', { '{{result}}': inRange('paws_top_drills_total') }),
-      stat('Outage in drills', bySystem(inRange('paws_top_drill_outage_seconds_total')), 's'),
+      stat('Downtime in drills', bySystem(inRange('paws_top_drill_outage_seconds_total')), 's'),
     ],
     [
       states(
@@ -71,8 +71,8 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
             'max by (alertname) (ALERTS{alertstate="firing"}) or on () label_replace(vector(0), "alertname", "none", "", "")',
         },
         [
-          ['calm', 'green'],
-          ['fires', 'red'],
+          ['ok', 'green'],
+          ['firing', 'red'],
         ],
       ),
       graph('Replication lag', byMember('paws_top_member_lag_bytes'), 'bytes'),
@@ -88,14 +88,14 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
     [
       graph('Replay lag', byMember('paws_top_member_lag_bytes{system="patroni"}'), 'bytes'),
       graph(
-        'WAL held by slots',
+        'WAL retained by slots',
         {
           '{{slot_name}}':
             'max by (slot_name) (pg_replication_slots_pg_wal_lsn_diff and on (member) patroni_primary == 1)',
         },
         'bytes',
       ),
-      graph('Size of the databases', byMember('sum by (member) (pg_database_size_bytes)'), 'bytes'),
+      graph('Database size', byMember('sum by (member) (pg_database_size_bytes)'), 'bytes'),
     ],
   ]),
   redis: dashboard('Redis', [
@@ -107,14 +107,14 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
     ],
     [
       graph('Replication lag', byMember('paws_top_member_lag_bytes{system="redis"}'), 'bytes'),
-      states('Sentinels have a quorum', byMember('max by (member) (redis_sentinel_master_ckquorum_status)'), yes),
+      states('Sentinels have a quorum', byMember('max by (member) (redis_sentinel_master_ckquorum_status)'), yesNo),
     ],
   ]),
   etcd: dashboard('etcd', [
     ...commonRows('etcd'),
     [
       graph('Proposals committed', byMember(rate('etcd_server_proposals_committed_total')), 'ops'),
-      graph('Entries behind', byMember('paws_top_member_lag_entries')),
+      graph('Lag in Raft entries', byMember('paws_top_member_lag_entries')),
     ],
     [
       graph(
@@ -122,18 +122,18 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
         byMember('histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[2m]))'),
         's',
       ),
-      graph('Size of the database', byMember('etcd_mvcc_db_total_size_in_bytes'), 'bytes'),
+      graph('Database size', byMember('etcd_mvcc_db_total_size_in_bytes'), 'bytes'),
     ],
   ]),
   application: dashboard('Application', [
     [
-      stat('Answers', { backend: 'up{job="backend"}' }, yes),
+      stat('Responding', { backend: 'up{job="backend"}' }, yesNo),
       stat('Requests', { '{{result}}': inRange('backend_requests_total') }),
       stat('Stranded clients', bySystem('paws_top_stranded_clients')),
     ],
-    [graph('Requests a second', { '{{result}}': rate('backend_requests_total') }, 'reqps')],
-    [states('Its databases take writes', bySystem('paws_top_writable{system!="etcd"}'), yes)],
-    [graph('Its connections to PostgreSQL', byMember('pg_stat_database_numbackends{datname="paws"}'))],
+    [graph('Requests per second', { '{{result}}': rate('backend_requests_total') }, 'reqps')],
+    [states('Databases accept writes', bySystem('paws_top_writable{system!="etcd"}'), yesNo)],
+    [graph('Connections to PostgreSQL', byMember('pg_stat_database_numbackends{datname="paws"}'))],
   ]),
   proxies: dashboard('Proxies', [
     [
@@ -144,8 +144,8 @@ export const dashboards: Readonly<Record<string, Dashboard>> = {
       ]),
     ],
     [
-      graph('Sessions of HAProxy', { '{{proxy}}': 'haproxy_backend_current_sessions' }),
-      graph('Clients of PgBouncer', {
+      graph('HAProxy sessions', { '{{proxy}}': 'haproxy_backend_current_sessions' }),
+      graph('PgBouncer clients', {
         active: 'sum(pgbouncer_pools_client_active_connections)',
         waiting: 'sum(pgbouncer_pools_client_waiting_connections)',
       }),

@@ -9,11 +9,11 @@ import { dashboards } from './dashboards.ts';
 
 const spans = [span('patroni1 killed')];
 const incident = { system: 'patroni', from: now, to: now + 30_000 } as const;
-const seen = (graphs?: DashboardServer) => ({
+const viewWith = (graphs?: DashboardServer) => ({
   snapshot: healthySnapshot(graphs === undefined ? {} : { graphs }),
   incidents: [],
 });
-const grafana = seen({ by: 'grafana', port: 3000 });
+const grafana = viewWith({ by: 'grafana', port: 3000 });
 
 test('an incident links to its dashboard with a one-minute margin, even when its text is truncated or selected', () => {
   const link = `http://127.0.0.1:3000/d/paws-patroni?from=${now - 60_000}&to=${now + 90_000}`;
@@ -32,7 +32,7 @@ test('every system maps to a dashboard, and every dashboard is linked', () => {
 });
 
 test('there is no link without the observe stack, or on the Linux console, which would print the URL', () => {
-  expect(withIncidentLink(spans, seen(), incident)).toBe(spans);
+  expect(withIncidentLink(spans, viewWith(), incident)).toBe(spans);
   expect(paintLine(withIncidentLink(spans, grafana, incident), 15, themeFor({ TERM: 'linux' }))).toBe(
     'patroni1 killed',
   );

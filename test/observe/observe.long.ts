@@ -38,7 +38,7 @@ test('the stack is unchanged, and the output reports memory use and that Grafana
   await waitUntilHealthy();
   const { profile, containers } = (await status()).report;
   expect([profile, containers.length]).toEqual(['full', 13]);
-  expect(upOutput).toMatch(/cannot be pulled.*without Grafana.*observe is up: 4 containers with \d\d+ MB/s);
+  expect(upOutput).toMatch(/cannot pull.*skipping Grafana.*observe is up: 4 containers \D+\d\d+ MiB/s);
 });
 
 test('promtool finds no problems in the configuration, rules and metrics', async () => {
@@ -89,11 +89,11 @@ test('the Take down action in the UI also stops the observe stack, so that the n
   onTestFinished(screen.close);
   await screen.waitFor(/watching/, 30_000);
   screen.press(':');
-  await screen.waitFor(/Enter do it/);
+  await screen.waitFor(/Enter confirm/);
   screen.press('take down');
   await screen.waitFor(/: take down/);
   screen.press('Enter');
-  await screen.waitFor(/Observe ends with it/, 30_000);
+  await screen.waitFor(/"paws-top observe"/, 30_000);
   screen.press(project);
   await screen.waitFor(new RegExp(`> ${project}`));
   screen.press('Enter');

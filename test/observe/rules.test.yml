@@ -1,36 +1,36 @@
-# For `promtool test rules`. In each story nothing fires after 30 s, and exactly what is listed after 90 s.
+# For `promtool test rules`. In each scenario nothing fires after 30 s, and exactly what is listed after 90 s.
 rule_files: [/etc/paws/observe/rules.yml]
 evaluation_interval: 2s
 
 tests:
-  - name: a member that is left alone
+  - name: the only remaining etcd member has no leader
     interval: 5s
     input_series:
       - { series: 'etcd_server_has_leader{member="etcd1"}', values: 1x6 0x12 }
       - { series: 'up{job="etcd"}', values: 1x18 }
     promql_expr_test:
-      - &calm { expr: &firing 'count by (alertname, system, member) (ALERTS{alertstate="firing"})', eval_time: 30s }
+      - &none { expr: &firing 'count by (alertname, system, member) (ALERTS{alertstate="firing"})', eval_time: 30s }
       - { expr: *firing, eval_time: 90s, exp_samples: [{ labels: '{alertname="NoQuorum"}', value: 1 }] }
   - name: no etcd answers
     interval: 5s
     input_series:
       - { series: 'up{job="etcd"}', values: 1x6 0x12 }
     promql_expr_test:
-      - *calm
+      - *none
       - { expr: *firing, eval_time: 90s, exp_samples: [{ labels: '{alertname="NoQuorum"}', value: 1 }] }
-  - name: an election is no outage
+  - name: a brief election does not fire an alert
     interval: 5s
     input_series:
       - { series: 'paws_top_writable{system="redis"}', values: 1x6 0x12 }
       - { series: 'paws_top_writable{system="etcd"}', values: 1x17 0 }
     promql_expr_test:
-      - *calm
+      - *none
       - {
           expr: *firing,
           eval_time: 90s,
           exp_samples: [{ labels: '{alertname="NoWritableLeader",system="redis"}', value: 1 }],
         }
-  - name: a single member is not blamed
+  - name: a single-member cluster does not fire CannotLoseOneMore
     interval: 5s
     input_series:
       - { series: 'paws_top_tolerance_members{system="etcd"}', values: 1x6 0x12 }
@@ -38,13 +38,13 @@ tests:
       - { series: 'paws_top_tolerance_members{system="redis"}', values: 0x18 }
       - { series: 'paws_top_members{system="redis"}', values: 1x18 }
     promql_expr_test:
-      - *calm
+      - *none
       - {
           expr: *firing,
           eval_time: 90s,
           exp_samples: [{ labels: '{alertname="CannotLoseOneMore",system="etcd"}', value: 1 }],
         }
-  - name: replicas are blamed once there is a leader
+  - name: replicas that do not stream fire an alert only while there is a leader
     interval: 5s
     input_series:
       - { series: 'patroni_primary{member="a"}', values: 0x6 1x12 }
@@ -54,7 +54,7 @@ tests:
       - { series: 'redis_instance_info{role="master"}', values: 1x18 }
       - { series: 'redis_master_link_up{member="c"}', values: 1x6 0x12 }
     promql_expr_test:
-      - *calm
+      - *none
       - {
           expr: *firing,
           eval_time: 90s,
@@ -70,7 +70,7 @@ tests:
       - { series: 'patroni_primary{member="a"}', values: 1x18 }
       - { series: 'pg_replication_slots_pg_wal_lsn_diff{member="a",slot_name="b"}', values: 0+15000000x18 }
     promql_expr_test:
-      - *calm
+      - *none
       - { expr: *firing, eval_time: 90s, exp_samples: [{ labels: '{alertname="SlotHoldsWal",member="a"}', value: 1 }] }
   - name: the proxy stays with a demoted leader
     interval: 5s
@@ -78,7 +78,7 @@ tests:
       - { series: 'patroni_primary{member="a"}', values: 1x6 0x12 }
       - { series: 'haproxy_server_status{proxy="primary",state="UP",member="a"}', values: 1x18 }
     promql_expr_test:
-      - *calm
+      - *none
       - {
           expr: *firing,
           eval_time: 90s,
@@ -90,7 +90,7 @@ tests:
       - { series: 'backend_requests_total{result="ok"}', values: 0+10x18 }
       - { series: 'backend_requests_total{result="skipped"}', values: 0x6 0+5x12 }
     promql_expr_test:
-      - *calm
+      - *none
       - { expr: *firing, eval_time: 90s, exp_samples: [{ labels: '{alertname="ApplicationFailing"}', value: 1 }] }
   - name: the application dies
     interval: 5s
@@ -98,20 +98,20 @@ tests:
       - { series: 'up{job="backend"}', values: 1x6 0x12 }
       - { series: 'paws_top_stack_info{profile="full"}', values: 1x18 }
     promql_expr_test:
-      - *calm
+      - *none
       - { expr: *firing, eval_time: 90s, exp_samples: [{ labels: '{alertname="ApplicationFailing"}', value: 1 }] }
-  - name: the application leaves with its profile
+  - name: the application is removed by a profile change
     interval: 5s
     input_series:
       - { series: 'up{job="backend"}', values: 1x6 0x12 }
       - { series: 'paws_top_stack_info{profile="minimal"}', values: 1x18 }
     promql_expr_test:
-      - *calm
+      - *none
       - { expr: *firing, eval_time: 90s, exp_samples: [] }
-  - name: paws-top ends
+  - name: paws-top metrics stops
     interval: 5s
     input_series:
       - { series: 'up{job="paws-top"}', values: 1x6 0x12 }
     promql_expr_test:
-      - *calm
+      - *none
       - { expr: *firing, eval_time: 90s, exp_samples: [{ labels: '{alertname="WatcherAway"}', value: 1 }] }

@@ -91,8 +91,8 @@ test('EXPLAIN never runs the query, and a million-character query is shown as pl
   const cases = [
     ['select * from users where id = $1', /Index Scan using users_pkey[\s\S]*id = \$1/],
     ['insert into users default values', /Insert on users/],
-    ['select 1; commit; insert into users default values', /none: .*multiple commands/],
-    ['analyze users', /none: only what reads or changes rows has a plan/],
+    ['select 1; commit; insert into users default values', /not available: .*multiple\s+commands/],
+    ['analyze users', /not available: only queries/],
     [`delete from users where password = 'hush'`, /Filter: \(password = '…'/],
     [`select from users where id = 7 /* ${odd} ${'x'.repeat(1e6)} the end */`, /id = 7\)/],
   ] as const;
@@ -139,10 +139,12 @@ test('with 500 sessions, reports the client that uses them, stays under 5 % of a
     );
   }
   await stack.told(({ verdict }) =>
-    verdict.reasons.some(({ text }) => /running out of connections: 50\d of 527 are used; shop has 500$/.test(text)),
+    verdict.reasons.some(
+      ({ code, text }) => code === 'patroni.connections-high' && /50\d of 527 .*shop has 500$/.test(text),
+    ),
   );
   const terminal = await watch();
-  await terminal.waitFor(/Sessions ── 50\d ── 6 held up/, 15_000);
+  await terminal.waitFor(/Sessions ── 50\d ── 6 blocked/, 15_000);
   const keys: number[] = [];
   const selected = (screen: string) => /session \d+/.exec(screen)?.[0];
   for (let key = 0; key < 200; key += 1) {
@@ -153,17 +155,17 @@ test('with 500 sessions, reports the client that uses them, stays under 5 % of a
   }
   const used = cpuMeter([terminal.pid]);
   await sleep(30_000);
-  const msASecond = used() / 30;
+  const cpuMsPerSecond = used() / 30;
   terminal.press('Q');
   const usedWithout = cpuMeter([terminal.pid]);
   await sleep(10_000);
   const [p50, p99] = [0.5, 0.99].map((share) => Math.round(Number(quantile(keys, share))));
   process.stdout.write(
-    `500 sessions: ${(msASecond / 10).toFixed(1)} % of a core (the overview: ${usedWithout() / 100} %); a key ${p50} ms, p99 ${p99} ms\n`,
+    `500 sessions: ${(cpuMsPerSecond / 10).toFixed(1)} % of a core (the overview: ${usedWithout() / 100} %); a key ${p50} ms, p99 ${p99} ms\n`,
   );
   await root.query('commit');
   await Promise.all(waiting);
-  expectWithinMs(msASecond, 50);
+  expectWithinMs(cpuMsPerSecond, 50);
   expectWithinMs(p99, 50);
 }, 240_000);
 
@@ -185,7 +187,7 @@ test('shows the Redis slow log, rejected commands and evictions, with names esca
   await terminal.waitFor(/cache ★ .* hset user<b>& password … /);
   terminal.press('→');
   await terminal.waitFor(
-    /evicted keys .*made room.* 1 │\n.*OOM +maxmemory was reached.* 1 │\n.*NOREPLICAS +fewer replicas/,
+    /evicted keys .*maxmemory.* 1 │\n.*OOM +maxmemory was reached.* 1 │\n.*NOREPLICAS +fewer replicas/,
   );
   expect(terminal.sent()).not.toMatch(/hush|\]0;title|\[41m/);
 });
@@ -214,16 +216,16 @@ test('finds the largest of a million keys while adding less than 1 ms to Redis l
   const scans = async () => /cmdstat_scan:calls=(\d+)/.exec(await redis.info('commandstats'))?.[1];
   const terminal = await watch();
   const idleLatency = await latency();
-  const begunAt = terminal.press('←');
+  const startedAt = terminal.press('←');
   const during = await latency();
   terminal.press('Space');
-  const stoppedAt = await terminal.waitFor(/ of 1 000 000 ── stopped/);
+  const stoppedAt = await terminal.waitFor(/ of 1 000 000 scanned ── paused/);
   await sleep(1_500); // let the scan batch in progress finish
   const before = await scans();
   await sleep(1_500);
   expect(await scans()).toBe(before);
   const pausedMs = terminal.press('Space') - stoppedAt;
-  const tookMs = (await terminal.waitFor(/Largest keys ── of all 1 000 /, 200_000)) - begunAt - pausedMs;
+  const tookMs = (await terminal.waitFor(/Largest keys ── all 1 000 /, 200_000)) - startedAt - pausedMs;
   expect(terminal.screen()).toMatch(/SIZE │\n.*db0 +string +0xfffe .*\n.*db3 +list +jobs .*\n.*db0 +string +<b>&kkk/);
   process.stdout.write(
     `a million keys: ${Math.round(tookMs / 1_000)} s; latency ${idleLatency} ms before, ${during} ms meanwhile\n`,

@@ -46,8 +46,12 @@ test('reasons name a client by the container at its address, or else by its appl
     },
   };
   const snapshot = postgres('patroni2', { held, connections: 45 })(healthySnapshot());
-  expect(report({ ...snapshot, clients: { [shop.address]: 'shop' } }).verdict.reasons.map(({ text }) => text)).toEqual([
-    'patroni2 (leader) is running out of connections: 45 of 47 are used; shop has 30 and cron has 12',
-    'patroni2 (leader) cannot vacuum what has changed for 16m 00s: so old is a transaction of shop (pid 7)',
+  expect(report({ ...snapshot, clients: { [shop.address]: 'shop' } }).verdict.reasons).toMatchObject([
+    {
+      code: 'patroni.connections-high',
+      member: 'patroni2',
+      text: expect.stringMatching(/45 of 47.*shop has 30.* cron has 12/),
+    },
+    { code: 'patroni.old-transaction', member: 'patroni2', text: expect.stringMatching(/shop \(pid 7\).*16m 00s/) },
   ]);
 });

@@ -38,7 +38,7 @@ const watchSessions = async (): Promise<PtyTerminal> => {
 test('a lock queue shows the right blocker, order and clients, and ending the blocker releases all waiters', async () => {
   await stack.told(({ patroni }) => patroni?.writable === true, 100_000);
   const terminal = await watchSessions();
-  await terminal.waitFor(/6 held up/, 60_000);
+  await terminal.waitFor(/6 blocked/, 60_000);
   const rows = terminal
     .screen()
     .split('\n')
@@ -56,7 +56,7 @@ test('a lock queue shows the right blocker, order and clients, and ending the bl
     ...Array.from({ length: 5 }, () => expect.stringMatching(/^│ └ PID db ★ readers Lock relation select count/)),
   ]);
   await stack.told(({ verdict }) =>
-    verdict.reasons.some(({ text }) => /6 sessions waiting .* in the way is forgetful /.test(text)),
+    verdict.reasons.some(({ code, text }) => code === 'patroni.lock-wait' && /6 sessions .* forgetful /.test(text)),
   );
   terminal.press('x');
   await terminal.waitFor(/› end the session/);
@@ -64,14 +64,14 @@ test('a lock queue shows the right blocker, order and clients, and ending the bl
   terminal.press('Enter');
   await terminal.waitFor(/✔ Done after/, 15_000);
   terminal.press('Esc');
-  await terminal.waitFor((screen) => /Sessions ── \d/.test(screen) && !/held up/.test(screen));
+  await terminal.waitFor((screen) => /Sessions ── \d/.test(screen) && !/\d blocked/.test(screen));
 });
 
 test('a blocked Redis client can be killed, and reconnects with a new id', async () => {
   await stack.told(({ redis }) => redis?.master != null);
   const terminal = await watchSessions();
   terminal.press('/blpop');
-  await terminal.waitFor(/session \d+[\s\S]*client +worker: default in db0/);
+  await terminal.waitFor(/session \d+[\s\S]*client +worker: user default, database db0/);
   const [, before] = /session (\d+)/.exec(terminal.screen()) ?? [];
   terminal.press('Enter');
   terminal.press('x');

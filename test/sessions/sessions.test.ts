@@ -36,14 +36,14 @@ test('a hung member and one with too many clients are reported, and the sessions
   const hung = await startServer(() => undefined);
   const crowded = await redisWith(5_000);
   const healthy = await redisWith(1);
-  const access = [named('hung', hung), named('crowded', crowded), named('well', healthy)];
+  const access = [named('hung', hung), named('crowded', crowded), named('healthy', healthy)];
   const sessions = createSessions({ survey: async () => ({ access, containers: [], engine }), report: () => null });
   onTestFinished(sessions.watch());
   const { rows, unread } = await until(sessions, () => true);
-  expect(rows).toMatchObject([{ member: 'well', id: '7', client: 'well', query: 'get', leads: false }]);
+  expect(rows).toMatchObject([{ member: 'healthy', id: '7', client: 'healthy', query: 'get', leads: false }]);
   expect(unread).toEqual([
     expect.stringMatching(/^hung .*(did not answer|no answer)/),
-    expect.stringMatching(/^crowded .* has 5000 clients: more than 1000 are not listed$/),
+    expect.stringMatching(/^crowded .* 5000 clients.* 1000$/),
   ]);
 });
 

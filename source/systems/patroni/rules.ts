@@ -180,7 +180,7 @@ function leaderReasons(
   }
   if (holder === null) {
     if (nodes.every(isKnownDown)) return [reason('patroni.all-down', 'down', null, 'no Patroni member is running')];
-    if (noCandidate !== null) return [reason('patroni.no-candidate', 'down', null, `no leader: ${noCandidate}`)];
+    if (noCandidate !== null) return [reason('patroni.no-candidate', 'down', null, `no leader, and ${noCandidate}`)];
     const hasClusterView = reporters.some(({ claim }) => claim?.clusterUnlocked === true || claim?.cluster != null);
     const cause = hasClusterView ? 'no member holds the leader key' : 'no member is primary';
     return [reason('patroni.no-leader', 'down', null, `no leader: ${cause}, so writes fail`)];

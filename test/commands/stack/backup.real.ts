@@ -86,7 +86,7 @@ test('dropped data is restored from a backup, and replication and passwords are 
     stdout: expect.stringMatching(new RegExp(`^paws\\.sql\\.gz: paws and postgres, .* from ${leader}\n$`)),
   });
   const again = await paws('backup', path);
-  expect(again).toMatchObject({ code: 64, stderr: expect.stringContaining('--yes replaces it') });
+  expect(again).toMatchObject({ code: 64, stderr: expect.stringMatching(/paws\.sql\.gz.*--yes/) });
 
   await inDatabase(leader, 'drop table wares');
   await sql(leader, 'drop schema mine cascade; create schema strange');
@@ -97,10 +97,10 @@ test('dropped data is restored from a backup, and replication and passwords are 
   expect(other).not.toBe(text);
   writeFileSync(join(folder, 'other.sql'), other);
 
-  const asked = await paws('restore', path);
-  expect(asked).toMatchObject({ code: 64, stderr: expect.stringContaining('needs --yes') });
+  const unconfirmed = await paws('restore', path);
+  expect(unconfirmed).toMatchObject({ code: 64, stderr: expect.stringContaining('--yes') });
   const restored = await paws('restore', join(folder, 'other.sql'), '--yes');
-  expect(restored).toMatchObject({ code: 0, stdout: expect.stringContaining('Roles that are added: Odd one.') });
+  expect(restored).toMatchObject({ code: 0, stdout: expect.stringMatching(/^Roles.*: Odd one\.$/m) });
   expect(restored.stdout + restored.stderr).not.toContain('another');
 
   expect(await inDatabase(leader, rows)).toBe(before);
@@ -141,10 +141,10 @@ test('Ctrl+C during a backup leaves no file and no running pg_dump in the contai
   const dumping = async (expected: boolean) =>
     ((await execInService(leader, 'pgrep pg_dump || true')) !== '') === expected || null;
   await eventually(() => dumping(true), 10_000);
-  const asked = performance.now();
+  const interruptedAt = performance.now();
   child.kill('SIGINT');
   expect(await exit).toEqual([130, null]);
-  expectWithinMs(performance.now() - asked, 1_000);
+  expectWithinMs(performance.now() - interruptedAt, 1_000);
   expect((await readdir(folder)).filter((name) => name.startsWith('interrupted'))).toEqual([]);
   await eventually(() => dumping(false), 2_000);
   await sql(
@@ -163,7 +163,7 @@ test('etcdutl accepts a saved etcd snapshot', async () => {
     const given = { targets: [target], input: path, seen, means: dependencies };
     return etcdSnapshot.run({ ...given, choice: 'go', say: () => {}, signal: new AbortController().signal });
   });
-  expect(message).toMatch(/^etcd\.db: .* its digest is right$/);
+  expect(message).toMatch(/^etcd\.db: .* checksum verified$/);
   const container = await containerOf('etcd1');
   const exec = await container.exec({ Cmd: ['sh', '-c', 'cat > /tmp/etcd.db'], AttachStdin: true, AttachStdout: true });
   const stream = await exec.start({ hijack: true, stdin: true });

@@ -26,10 +26,10 @@ function gzipFile(start: string, filler: string, megabytes: number): string {
 const upTo = (text: string): string => sampleDump().slice(0, sampleDump().indexOf(text));
 
 test.each([
-  ['zeros', '', '\0', /not a dump/],
-  ['one line', '', 'x', /not a dump/],
-  ['zeros after a header', upTo('CREATE ROLE'), '\0', /zero bytes/],
-  ['zeros as rows', upTo('1\tä'), '\0', /zero bytes/],
+  ['zeros', '', '\0', /is not a pg_dumpall dump/],
+  ['one line', '', 'x', /is not a pg_dumpall dump/],
+  ['zeros after a header', upTo('CREATE ROLE'), '\0', /NUL bytes/],
+  ['zeros as rows', upTo('1\tä'), '\0', /NUL bytes/],
   ['one line after a header', upTo('CREATE ROLE'), 'x', /longer than 16 MB/],
   ['empty lines after a header', upTo('CREATE SCHEMA'), '\n', /empty lines/],
   ['short lines after a header', upTo('CREATE ROLE'), 'y\n', /before its first database/],

@@ -58,7 +58,7 @@ async function until(condition: string): Promise<void> {
   const deadline = Date.now() + 60_000;
   try {
     while ((await client.query(`select where ${condition}`)).rowCount === 0) {
-      if (Date.now() > deadline) throw new Error(`not within 60 s: ${condition}`);
+      if (Date.now() > deadline) throw new Error(`timed out after 60 s waiting for: ${condition}`);
       await sleep(10);
     }
   } finally {

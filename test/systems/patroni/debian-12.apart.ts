@@ -87,7 +87,7 @@ test('a reinitialised replica is reported as streaming again', async () => {
     const given = { targets: [memberTarget('patroni', name, seen)], input: '', seen, means };
     return patroniReinitialise.run({ ...given, choice: 'go', say: () => {}, signal: AbortSignal.timeout(90_000) });
   }, project);
-  expect(result).toBe(`${name} has a new copy of the data and streams`);
+  expect(result).toMatch(new RegExp(`^${name} .*streaming`));
 });
 
 test.each([

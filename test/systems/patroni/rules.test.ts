@@ -9,8 +9,12 @@ const withoutSettings = ['patroni1', 'patroni2', 'patroni3'].map((name) =>
 const assessShape = (shape: Partial<h.StackShape>, ...modifiers: h.Modifier[]) =>
   report(h.having(h.healthySnapshot({}, shape), ...withoutSettings, ...modifiers));
 const assess = (...modifiers: h.Modifier[]) => assessShape({}, ...modifiers);
-const texts = (result: ReturnType<typeof report>) =>
-  result.verdict.reasons.filter((reason) => reason.system === 'patroni').map((reason) => reason.text);
+const reasonsOf = (result: ReturnType<typeof report>) =>
+  result.verdict.reasons.filter(({ system }) => system === 'patroni');
+const codesOf = (result: ReturnType<typeof report>) => reasonsOf(result).map(({ code }) => code);
+/** Matches a reason by its code without the `patroni.` prefix, its member, and the values in its text. */
+const reason = (code: string, member?: string, values = /./): object =>
+  expect.objectContaining({ code: `patroni.${code}`, ...(member && { member }), text: expect.stringMatching(values) });
 const all = ['patroni1', 'patroni2', 'patroni3'];
 /** The status that other members report after `name` was promoted. */
 const promoted = (name: string) => (status: import('../../../source/base/usage.ts').PatroniProbeResult) => ({
@@ -55,9 +59,7 @@ test("before Patroni 3.0.4, the leader's streams determine which replicas are st
   const without = h.withMemberStatus('patroni', 'patroni2', ({ streams }) => ({
     streams: streams.filter(({ name }) => name !== 'patroni3'),
   }));
-  expect(texts(assessShape(old, ...silent, without))).toEqual([
-    'patroni3 (replica) is not streaming: its state is running',
-  ]);
+  expect(reasonsOf(assessShape(old, ...silent, without))).toEqual([reason('not-streaming', 'patroni3', /running$/)]);
 });
 
 /** Makes a replica lag behind the others in received WAL. */
@@ -88,9 +90,15 @@ describe('tolerance', () => {
     ['one sync standby of three members', {}, [], 1, 'on'],
     ['two sync standbys', { syncStandbys: ['patroni1', 'patroni3'] }, [], 2, 'on'],
     ['asynchronous', { syncMode: 'off', syncStandbys: [] }, [], 2, 'off'],
-    ['quorum of any one of two', { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] }, [], 1, 'quorum'],
     [
-      'quorum with one of the two gone',
+      'quorum commit with ANY 1 of two standbys',
+      { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] },
+      [],
+      1,
+      'quorum',
+    ],
+    [
+      'quorum commit with one of the two standbys stopped',
       { syncMode: 'quorum', syncStandbys: ['patroni1', 'patroni3'] },
       [h.stopped('patroni3')],
       0,
@@ -100,21 +108,21 @@ describe('tolerance', () => {
     ['another replica gone', {}, [h.stopped('patroni3')], 1, 'on'],
     ['no leader', {}, [h.noLeader], 0, 'on'],
     [
-      'asynchronous, one may not lead',
+      'asynchronous, one replica tagged nofailover',
       { syncMode: 'off', syncStandbys: [] },
       [h.withMemberStatus('patroni', 'patroni3', () => ({ tags: { nofailover: true } }))],
       1,
       'off',
     ],
     [
-      'asynchronous, one too far behind',
+      'asynchronous, one replica too far behind',
       { syncMode: 'off', syncStandbys: [] },
       [replayLag2MiB, lagging('patroni3', 2 ** 21)],
       1,
       'off',
     ],
     [
-      'asynchronous, one that has all and applies it later',
+      'asynchronous, one replica that has received all WAL but lags in replay',
       { syncMode: 'off', syncStandbys: [] },
       [replayLag2MiB],
       2,
@@ -136,14 +144,14 @@ describe('tolerance', () => {
 });
 
 describe('unresponsive members', () => {
-  const table: [string, h.Modifier[], string, boolean | null, string | null, RegExp][] = [
+  const table: [string, h.Modifier[], string, boolean | null, string | null, object][] = [
     [
       'a replica is stopped',
       [h.stopped('patroni3')],
       'degraded',
       true,
       'patroni2',
-      /^patroni3 \(replica\) is stopped \(exit 137\); the cluster still tolerates 1 more$/,
+      reason('member-down', 'patroni3', /\(replica\).*exit 137.*can lose 1/),
     ],
     [
       'a replica hangs',
@@ -151,7 +159,7 @@ describe('unresponsive members', () => {
       'degraded',
       true,
       'patroni2',
-      /^patroni3 \(replica\) has not answered for 4 s; the cluster still tolerates 1 more$/,
+      reason('member-unresponsive', 'patroni3', /4 s.*can lose 1/),
     ],
     [
       'the sync standby is paused',
@@ -159,7 +167,7 @@ describe('unresponsive members', () => {
       'degraded',
       true,
       'patroni2',
-      /^patroni1 \(sync standby\) is paused; the cluster tolerates no further loss$/,
+      reason('member-down', 'patroni1', /\(sync standby\).*paused.*cannot lose/),
     ],
     [
       'the leader is killed',
@@ -167,7 +175,7 @@ describe('unresponsive members', () => {
       'down',
       false,
       null,
-      /^patroni2 \(leader\) is stopped \(exit 137\); no new leader yet/,
+      reason('leader-down', 'patroni2', /exit 137.*lease/),
     ],
     [
       'the leader is paused',
@@ -175,7 +183,7 @@ describe('unresponsive members', () => {
       'down',
       false,
       null,
-      /^patroni2 \(leader\) is paused; no new leader yet/,
+      reason('leader-down', 'patroni2', /paused.*lease/),
     ],
     [
       'the leader hangs',
@@ -183,7 +191,7 @@ describe('unresponsive members', () => {
       'degraded',
       null,
       'patroni2',
-      /^patroni2 \(leader\) has not answered for 4 s; whether it accepts writes is unknown$/,
+      reason('member-unresponsive', 'patroni2', /4 s.*unknown/),
     ],
     [
       'the leader refuses connections',
@@ -191,24 +199,24 @@ describe('unresponsive members', () => {
       'down',
       false,
       'patroni2',
-      /^patroni2 \(leader\) .*refuses connections/,
+      reason('leader-down', 'patroni2', /refuses/),
     ],
-    ['all are stopped', all.map((name) => h.stopped(name)), 'down', false, null, /^no database/],
-    ['all hang', all.map((name) => h.silent(name)), 'unknown', null, null, /is unknown$/],
+    ['all are stopped', all.map((name) => h.stopped(name)), 'down', false, null, reason('all-down')],
+    ['all hang', all.map((name) => h.silent(name)), 'unknown', null, null, reason('state-unknown')],
     [
-      'all start',
+      'all are starting',
       all.map((name) => h.starting(name)),
       'unknown',
       null,
       null,
-      /^patroni1, patroni2 and patroni3 are starting$/,
+      reason('member-starting', undefined, /patroni1, patroni2 and patroni3/),
     ],
   ];
   test.each(table)('%s', (_, modifiers, verdict, writable, leader, first) => {
     const result = assess(...modifiers);
     expect(result.patroni).toMatchObject({ verdict, writable, leader });
-    expect(texts(result)[0]).toMatch(first);
-    expect(texts(result).filter((text) => text.includes('patroni2')).length).toBeLessThan(2);
+    expect(reasonsOf(result)[0]).toEqual(first);
+    expect(reasonsOf(result).filter(({ text }) => text.includes('patroni2')).length).toBeLessThan(2);
   });
 
   test("is degraded but writable if the leader's REST API is unreachable and its Postgres accepts writes", () => {
@@ -223,7 +231,7 @@ describe('unresponsive members', () => {
     });
     const result = assess(restUnreachable);
     expect(result.patroni).toMatchObject({ verdict: 'degraded', leader: 'patroni2', writable: true });
-    expect(texts(result)).toEqual(['patroni2 (leader) has not answered for 4 s, but its Postgres accepts writes']);
+    expect(reasonsOf(result)).toEqual([reason('member-unresponsive', 'patroni2', /4 s.*Postgres accepts writes/)]);
   });
 
   test('a dead former leader is no longer shown as leader once another member leads', () => {
@@ -237,34 +245,46 @@ describe('unresponsive members', () => {
 });
 
 describe('writability of the member that holds the leader key', () => {
-  const table: [string, h.Modifier, boolean | null, string, RegExp][] = [
-    ['in recovery', h.postgres('patroni2', { inRecovery: true }), false, 'down', /still in recovery/],
-    ['read-only', h.postgres('patroni2', { readOnly: true }), false, 'down', /is read-only/],
-    ['Postgres refuses', h.postgresRefusing('patroni2'), false, 'down', /its Postgres refuses connections/],
+  const table: [string, h.Modifier, boolean | null, string, object | undefined][] = [
+    ['in recovery', h.postgres('patroni2', { inRecovery: true }), false, 'down', reason('in-recovery', 'patroni2')],
+    ['read-only', h.postgres('patroni2', { readOnly: true }), false, 'down', reason('read-only', 'patroni2')],
     [
-      'commits wait for nobody',
+      'Postgres refuses connections',
+      h.postgresRefusing('patroni2'),
+      false,
+      'down',
+      reason('postgres-refused', 'patroni2'),
+    ],
+    [
+      'commits wait for a missing standby',
       h.postgres('patroni2', { waitingForSync: 3, replication: [] }),
       false,
       'down',
-      /has 3 commits waiting for a sync standby that is not there$/,
+      reason('sync-standby-missing', 'patroni2', /3 commits/),
     ],
-    ['commits wait for a standby that is there', h.postgres('patroni2', { waitingForSync: 3 }), true, 'ok', /^$/],
     [
-      'commits wait for seconds for a standby that streams',
+      'commits wait briefly for a connected standby',
+      h.postgres('patroni2', { waitingForSync: 3 }),
+      true,
+      'ok',
+      undefined,
+    ],
+    [
+      'commits wait several seconds for a streaming standby',
       h.postgres('patroni2', { waitingForSync: 3, held: { syncMs: 4_000 } }),
       true,
       'degraded',
-      /^patroni2 \(leader\) has 3 commits waiting for patroni1, which confirms nothing, the first for 4 s$/,
+      reason('sync-standby-stalled', 'patroni2', /3 commits.* 4 s.*patroni1/),
     ],
     [
       'commits hang',
       h.postgres('patroni2', { waitingForSync: 1, held: { syncMs: 12_000 } }),
       false,
       'down',
-      /^patroni2 \(leader\) has 1 commit waiting for patroni1, which confirms nothing, the first for 12 s$/,
+      reason('sync-standby-stalled', 'patroni2', /1 commit .* 12 s.*patroni1/),
     ],
     [
-      'a queue behind a lock',
+      'sessions wait for a lock',
       h.postgres('patroni2', {
         held: {
           locks: {
@@ -276,20 +296,20 @@ describe('writability of the member that holds the leader key', () => {
       }),
       true,
       'degraded',
-      /^patroni2 \(leader\) has 12 sessions waiting for a lock, the first for 1m 11s; in the way is psql \(pid 7\), idle in its transaction for 1m 13s$/,
+      reason('lock-wait', 'patroni2', /12 sessions.*1m 11s.*psql \(pid 7\).*idle in transaction.*1m 13s/),
     ],
     [
       'all connections used',
       h.postgres('patroni2', { held: { full: true } }),
       true,
       'degraded',
-      /^patroni2 \(leader\) takes no new clients: its 50 connections are used, or kept for superusers$/,
+      reason('connections-exhausted', 'patroni2', /50 connections/),
     ],
   ];
-  test.each(table)('%s', (_, modifier, writable, verdict, text) => {
+  test.each(table)('%s', (_, modifier, writable, verdict, first) => {
     const result = assess(modifier);
     expect(result.patroni).toMatchObject({ leader: 'patroni2', writable, verdict });
-    expect(texts(result)[0] ?? '').toMatch(text);
+    expect(reasonsOf(result)[0]).toEqual(first);
   });
 
   test('is only degraded if the sync standby has just died, because Patroni will replace it', () => {
@@ -308,7 +328,7 @@ describe('writability of the member that holds the leader key', () => {
         members: cluster.members.map((row) => ({ ...row, role: row.role === 'sync_standby' ? 'replica' : row.role })),
       },
     }));
-    expect(texts(assess(late))[0]).toBe('there is no sync standby yet: what is written now stands on the leader alone');
+    expect(reasonsOf(assess(late))[0]).toEqual(reason('no-sync-standby'));
   });
 
   test('a frozen sync standby does not count as confirming, although the leader still lists it', () => {
@@ -326,9 +346,7 @@ describe('writability of the member that holds the leader key', () => {
     // A replica that has just started is listed only on the next poll.
     expect(assess(dropped).patroni).toMatchObject({ verdict: 'ok', canLose: 1 });
     const result = assess(dropped, h.postgres('patroni3', { unheardMs: 111_000 }));
-    expect(texts(result)).toEqual([
-      'patroni3 (replica) is not streaming: patroni2 does not list it, and it has heard nothing for 1m 51s',
-    ]);
+    expect(reasonsOf(result)).toEqual([reason('stream-dropped', 'patroni3', /patroni2.*1m 51s/)]);
   });
 
   test('a replica tagged nostream that replicates from the archive is healthy', () => {
@@ -344,13 +362,13 @@ describe('writability of the member that holds the leader key', () => {
     test('writability is unknown until the next commit', () => {
       const result = assess(h.postgres('patroni2', unconfirmed));
       expect(result.patroni).toMatchObject({ leader: 'patroni2', writable: null, verdict: 'degraded' });
-      expect(texts(result)[0]).toBe('patroni2 (leader) has no sync standby to confirm: its next commit waits for one');
+      expect(reasonsOf(result)[0]).toEqual(reason('sync-standby-missing', 'patroni2', /next commit/));
     });
 
     test.each([
-      ['nothing is to be confirmed, as Patroni sets it when no standby is left', { synchronousStandbyNames: '' }],
-      ['commits do not wait', { synchronousCommit: 'local' }],
-      ['commits do not wait at all', { synchronousCommit: 'off' }],
+      ['Patroni has cleared synchronous_standby_names', { synchronousStandbyNames: '' }],
+      ['synchronous_commit is local', { synchronousCommit: 'local' }],
+      ['synchronous_commit is off', { synchronousCommit: 'off' }],
     ])('%s: writable', (_, settings) => {
       const alone = [h.stopped('patroni1'), h.stopped('patroni3')];
       expect(assess(...alone, h.postgres('patroni2', { ...unconfirmed, ...settings })).patroni).toMatchObject({
@@ -371,18 +389,18 @@ describe('writability of the member that holds the leader key', () => {
   test('is down if no member holds the leader key', () => {
     const result = assess(h.noLeader);
     expect(result.patroni).toMatchObject({ verdict: 'down', leader: null, writable: false });
-    expect(texts(result)).toEqual(['no leader: nobody holds the leader key, so nothing can be written']);
+    expect(reasonsOf(result)).toEqual([reason('no-leader', undefined, /leader key/)]);
   });
 
   test('without etcd, warns that the leader will step down unless failsafe mode is active', () => {
     const lost = [h.stopped('etcd1'), h.stopped('etcd2')];
-    expect(texts(assess(...lost))[0]).toMatch(/^patroni2 \(leader\) cannot renew its lock.*gives up leadership/);
+    expect(reasonsOf(assess(...lost))[0]).toEqual(reason('etcd-no-quorum', 'patroni2', /steps down/));
     const failsafe = all.map((name) =>
       h.withMemberStatus('patroni', name, () => ({ failsafe: true, clusterUnlocked: true })),
     );
     const result = assess(...lost, ...failsafe);
     expect(result.patroni).toMatchObject({ leader: 'patroni2', writable: true, verdict: 'degraded' });
-    expect(texts(result)[0]).toMatch(/failsafe mode keeps it primary$/);
+    expect(reasonsOf(result)[0]).toEqual(reason('etcd-no-quorum', 'patroni2', /failsafe/));
   });
 });
 
@@ -411,13 +429,13 @@ describe('determining the leader', () => {
   test('the leader is unknown, not absent, if one member is unresponsive and the others have no cluster view', () => {
     const result = assess(withoutClusterView('patroni1'), withoutClusterView('patroni3'), h.silent('patroni2'));
     expect(result.patroni).toMatchObject({ leader: null, writable: null, verdict: 'unknown' });
-    expect(texts(result)[0]).toBe('no Patroni member that answers sees the cluster, so who leads is unknown');
+    expect(reasonsOf(result)[0]).toEqual(reason('leader-unknown'));
   });
 
   test('is down if no member has a cluster view and none is primary', () => {
     const result = assess(withoutClusterView('patroni1'), withoutClusterView('patroni3'), h.stopped('patroni2'));
     expect(result.patroni).toMatchObject({ leader: null, writable: false, verdict: 'down' });
-    expect(texts(result)[0]).toBe('no leader: none of its members is primary, so nothing can be written');
+    expect(reasonsOf(result)[0]).toEqual(reason('no-leader', undefined, /primary/));
   });
 
   test('a cluster view without a leader means that no member holds the key', () => {
@@ -450,8 +468,8 @@ describe('determining the leader', () => {
             : row,
         ) ?? null,
     };
-    expect(texts(report(split)).join()).toMatch(/both accept writes/);
-    expect(texts(report(old)).join()).not.toMatch(/both/);
+    expect(codesOf(report(split))).toContain('patroni.split-brain');
+    expect(codesOf(report(old)).join()).not.toMatch(/split-brain|multiple-primaries/);
   });
 
   test('split brain: two members that accept writes make the cluster down, regardless of the leader key', () => {
@@ -465,13 +483,13 @@ describe('determining the leader', () => {
       h.postgres('patroni1', { inRecovery: false }),
     );
     expect(result.patroni).toMatchObject({ leader: 'patroni1', verdict: 'down', timeline: 8 });
-    expect(texts(result)[0]).toBe('patroni1 and patroni2 both accept writes: what one side takes will be lost');
+    expect(reasonsOf(result)[0]).toEqual(reason('split-brain', 'patroni2', /patroni1 and patroni2/));
   });
 
   test('is degraded if two members report being primary but only one accepts writes', () => {
     const result = assess(h.withMemberStatus('patroni', 'patroni3', () => ({ role: 'primary', state: 'running' })));
     expect(result.patroni).toMatchObject({ leader: 'patroni2', verdict: 'degraded' });
-    expect(texts(result)).toContain('patroni2 and patroni3 both claim to be primary');
+    expect(reasonsOf(result)).toContainEqual(reason('multiple-primaries', 'patroni3', /patroni2 and patroni3/));
   });
 
   test('on a tied vote, the primary on the higher timeline is the leader', () => {
@@ -492,11 +510,13 @@ describe('determining the leader', () => {
         role: 'replica',
         cluster: status.cluster && {
           ...status.cluster,
-          members: [{ name: 'far', role: 'leader', state: 'running', host: '10.0.0.9', timeline: 7, lagBytes: null }],
+          members: [
+            { name: 'remote1', role: 'leader', state: 'running', host: '10.0.0.9', timeline: 7, lagBytes: null },
+          ],
         },
       })),
     );
-    expect(texts(assess(...elsewhere))).toContain('the leader key is held by far, which is no container here');
+    expect(reasonsOf(assess(...elsewhere))).toContainEqual(reason('leader-not-monitored', undefined, /remote1/));
   });
 
   test("Patroni's own names are mapped to members by address", () => {
@@ -514,37 +534,29 @@ describe('determining the leader', () => {
 });
 
 describe('problems reported by the members', () => {
-  const table: [string, h.Modifier, RegExp][] = [
+  const table: [string, h.Modifier, object][] = [
     [
       'lower timeline',
       h.withMemberStatus('patroni', 'patroni3', () => ({ timeline: 6 })),
-      /^patroni3 \(replica\) is on timeline 6, the leader on 7/,
+      reason('old-timeline', 'patroni3', /timeline 6.* 7/),
     ],
     [
       'not streaming',
       h.withMemberStatus('patroni', 'patroni3', () => ({ state: 'creating replica', replicationState: null })),
-      /^patroni3 \(replica\) is not streaming: its state is creating replica$/,
+      reason('not-streaming', 'patroni3', /creating replica$/),
     ],
-    [
-      'its Postgres refuses',
-      h.postgresRefusing('patroni3'),
-      /^patroni3 \(replica\) answers, but its Postgres refuses connections$/,
-    ],
-    [
-      'paused',
-      h.withMemberStatus('patroni', 'patroni2', () => ({ paused: true })),
-      /^the cluster is paused: no automatic failover$/,
-    ],
+    ['Postgres refuses connections', h.postgresRefusing('patroni3'), reason('postgres-refused', 'patroni3')],
+    ['paused', h.withMemberStatus('patroni', 'patroni2', () => ({ paused: true })), reason('maintenance')],
     [
       'unhealthy container',
       h.withContainerFields('patroni3', { health: 'unhealthy' }),
-      /^patroni3 \(replica\) answers, but its health check fails$/,
+      reason('member-unhealthy', 'patroni3'),
     ],
   ];
-  test.each(table)('%s', (_, modifier, text) => {
+  test.each(table)('%s', (_, modifier, expected) => {
     const result = assess(modifier);
     expect(result.patroni?.verdict).toBe('degraded');
-    expect(texts(result)).toEqual([expect.stringMatching(text)]);
+    expect(reasonsOf(result)).toEqual([expected]);
   });
 
   test('reports replay lag above 16 MiB', () => {
@@ -573,7 +585,7 @@ describe('problems reported by the members', () => {
       );
     expect(behind(2 ** 22).patroni).toMatchObject({ verdict: 'ok' });
     expect(behind(2 ** 22).patroni?.members[2]?.lagBytes).toBe(2 ** 22);
-    expect(texts(behind(40 * 2 ** 20))).toEqual(['patroni3 (replica) is 40M behind in replay']);
+    expect(reasonsOf(behind(40 * 2 ** 20))).toEqual([reason('replica-lagging', 'patroni3', /40M/)]);
   });
 
   test('a cluster in maintenance mode tolerates no failure', () => {
@@ -642,15 +654,15 @@ describe("Patroni's synchronous mode setting", () => {
   ])('reports no sync standby yet if %s', (_, modifiers) => {
     expect(assessWith(...set(on), ...modifiers).verdict).toMatchObject({
       level: 'degraded',
-      reasons: [{ text: expect.stringContaining('there is no sync standby yet') }],
+      reasons: [{ code: 'patroni.no-sync-standby' }],
     });
   });
 
-  test('synchronous mode without a sync standby is degraded, and the reason explains the risk', () => {
+  test('synchronous mode without a sync standby is degraded and tolerates no failure', () => {
     const { verdict, patroni } = assessWith(...set(on), ...unnamed, unconfirmed);
     expect(verdict).toMatchObject({
       level: 'degraded',
-      reasons: [{ text: 'there is no sync standby yet: what is written now stands on the leader alone' }],
+      reasons: [{ code: 'patroni.no-sync-standby' }],
     });
     expect(patroni).toMatchObject({ syncMode: 'on', canLose: 0 });
   });
@@ -658,7 +670,7 @@ describe("Patroni's synchronous mode setting", () => {
   test("uses the other members' settings if the leader's have not been read yet", () => {
     const unread = h.withMemberStatus('patroni', 'patroni2', () => ({ settings: null }));
     const { verdict, patroni } = assessWith(...set(on), unread, ...unnamed, unconfirmed);
-    expect(verdict.reasons).toMatchObject([{ text: expect.stringContaining('there is no sync standby yet') }]);
+    expect(verdict.reasons).toMatchObject([{ code: 'patroni.no-sync-standby' }]);
     expect(patroni?.syncMode).toBe('on');
   });
 
@@ -677,41 +689,34 @@ describe('no failover candidate after the leader is lost', () => {
   const nofailover = h.withMemberStatus('patroni', 'patroni3', () => ({ tags: { nofailover: true } }));
   const farBehind = lagging('patroni1', 48 * 2 ** 20);
   const gone = h.stopped('patroni2', 137);
-  const remedy = 'start the last leader; or promote another by hand (patronictl failover), which loses what that lacks';
-  const table: [string, Partial<h.StackShape>, h.Modifier[], string | null][] = [
+  const table: [string, Partial<h.StackShape>, h.Modifier[], RegExp | null][] = [
     [
-      'one lacks too much, the other is barred',
+      'one replica lags too much, and the other is tagged nofailover',
       async,
       [farBehind, nofailover],
-      'nobody may take over: patroni1 lacks 48M and patroni3 is tagged nofailover (maximum_lag_on_failover is 1.0M); ' +
-        remedy,
+      /patroni1 .*48M.*patroni3 .*nofailover.*maximum_lag_on_failover .*1\.0M.*patronictl failover/,
     ],
     [
-      'all are barred',
+      'all running replicas are tagged nofailover',
       async,
       [h.stopped('patroni1'), nofailover],
-      'nobody may take over: patroni3 tagged nofailover; take the tag out of its configuration: patronictl reload CLUSTER',
+      /nofailover.*patroni3.*patronictl reload CLUSTER/,
     ],
     [
       'the sync standby is gone too',
       {},
       [h.stopped('patroni1'), h.withMemberStatus('patroni', 'patroni3', () => ({ settings: h.patroniSettings }))],
-      `only the last leader or its sync standby may take over, not patroni3; ${remedy}`,
+      /sync standby.*not patroni3.*patronictl failover/,
     ],
-    ['one may', async, [farBehind], null],
-    ['the sync standby may', {}, [nofailover], null],
+    ['one replica can be promoted', async, [farBehind], null],
+    ['the sync standby can be promoted', {}, [nofailover], null],
   ];
   test.each(table)('%s', (_, shape, modifiers, expected) => {
-    const before = texts(assessShape(shape, ...modifiers, gone)).find((text) => text.startsWith('patroni2 (leader)'));
-    const after = texts(assessShape(shape, ...modifiers, h.noLeader, gone)).find((text) =>
-      text.startsWith('no leader'),
-    );
-    const defaultTexts = [
-      'no new leader yet, its lock has to lapse first',
-      'nobody holds the leader key, so nothing can be written',
-    ];
-    expect([before?.split('; ').slice(1).join('; '), after]).toEqual(
-      expected === null ? [defaultTexts[0], `no leader: ${defaultTexts[1]}`] : [expected, `no leader: ${expected}`],
+    const duringLease = reasonsOf(assessShape(shape, ...modifiers, gone));
+    const afterLease = reasonsOf(assessShape(shape, ...modifiers, h.noLeader, gone));
+    expect(duringLease).toContainEqual(reason('leader-down', 'patroni2', expected ?? /lease/));
+    expect(afterLease).toContainEqual(
+      expected === null ? reason('no-leader') : reason('no-candidate', undefined, expected),
     );
   });
 });
@@ -727,8 +732,8 @@ test('reports an unused slot that retains or has lost WAL, but not the slot of a
   }));
   const result = assess(h.postgres('patroni2', { slots }), keeps);
   expect(result.patroni).toMatchObject({ verdict: 'degraded', writable: true });
-  expect(texts(result)).toEqual([
-    'patroni2 (leader) keeps 200M of WAL for the slot cdc, which nobody reads, and drops it from 256M on',
-    'patroni2 (leader) has dropped WAL that the slot lost needs: whoever reads from it begins anew',
+  expect(reasonsOf(result)).toEqual([
+    reason('slot-unused', 'patroni2', /200M.*slot cdc.*256M/),
+    reason('slot-lost', 'patroni2', /slot lost/),
   ]);
 });

@@ -59,7 +59,7 @@ export const endSession: Action = {
       choices: [
         ...(runs === null ? [] : [{ id: 'cancel', label: 'cancel its query' }]),
         { id: 'end', label: 'end the session' },
-        cancelChoice,
+        { ...cancelChoice, label: 'do nothing' },
       ],
     });
   },

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
+import { cancelledMessage } from '../../../../source/systems/kit/preview.ts';
 import type { Action } from '../../../../source/systems/kit/types.ts';
 import { backupAction } from '../../../../source/systems/patroni/actions/backup.ts';
 import { restoreAction } from '../../../../source/systems/patroni/actions/restore.ts';
@@ -64,15 +65,15 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
       process.complain('pg_dump: error: connection to server failed: FATAL: the database system is shutting down\n');
       process.exit(1);
     },
-    /^pg_dumpall on patroni2 said: pg_dump: error: .*shutting down; nothing was kept$/,
+    /patroni2 .*pg_dump: error: .*shutting down/,
   ],
   [
-    'the last line is missing, although it ended well',
+    'the last line is missing, although pg_dumpall exited with 0',
     (process) => {
       process.say(sampleDump().slice(0, -60));
       process.exit(0);
     },
-    /^pg_dumpall on patroni2 ended before the end of the dump; nothing was kept$/,
+    /patroni2 exited before/,
   ],
   [
     'the connection is lost',
@@ -80,12 +81,15 @@ test.each<readonly [string, (process: FakeProcess) => void, RegExp]>([
       process.say(sampleDump().slice(0, 100));
       process.lose();
     },
-    /^pg_dumpall on patroni2 was lost in the middle; nothing was kept$/,
+    /patroni2 .*disconnected/,
   ],
 ])('writes no file and keeps the existing one when %s', async (_, act, message) => {
   const { running } = setUp(act);
   writeFileSync(join(folder, 'x.sql'), 'before');
-  await expect(backupAction.run(running('x.sql', 'replace'))).rejects.toThrow(message);
+  await expect(backupAction.run(running('x.sql', 'replace'))).rejects.toMatchObject({
+    code: 'closed.dump-failed',
+    message: expect.stringMatching(message),
+  });
   expect(readdirSync(folder)).toEqual(['x.sql']);
   expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe('before');
 });
@@ -95,8 +99,10 @@ test('discards the dump if the leader changed while it was taken', async () => {
     change(patroni3Leads);
     dumping(process);
   });
-  const moved = 'patroni2 does not lead any more, patroni3 does: nothing was kept; run it again';
-  await expect(run(backupAction, 'x.sql')).rejects.toThrow(moved);
+  await expect(run(backupAction, 'x.sql')).rejects.toMatchObject({
+    code: 'precondition.leader-changed',
+    message: expect.stringMatching(/patroni2.*patroni3/),
+  });
   expect(readdirSync(folder)).toEqual([]);
 });
 
@@ -106,7 +112,9 @@ test('an interrupted backup leaves no partial file', async () => {
     process.say(sampleDump().slice(0, 100));
     stop.abort();
   });
-  await expect(backupAction.run(running('x.sql', 'go', stop.signal))).rejects.toThrow('interrupted: nothing was kept');
+  await expect(backupAction.run(running('x.sql', 'go', stop.signal))).rejects.toMatchObject({
+    code: 'precondition.interrupted',
+  });
   expect(readdirSync(folder)).toEqual([]);
 });
 
@@ -116,7 +124,7 @@ test('backup and restore are unavailable without Patroni', () => {
   for (const action of [backupAction, restoreAction]) {
     expect(action.unavailable(target, seen)).toBeNull();
     const withoutPatroni = { ...seen, report: { ...seen.report, patroni: null } };
-    expect(action.unavailable(target, withoutPatroni)).toBe('there is no Patroni');
+    expect(action.unavailable(target, withoutPatroni)).toContain('no Patroni');
   }
 });
 
@@ -125,9 +133,9 @@ test('replaces an existing file only if the user chooses to', async () => {
   writeFileSync(join(folder, 'x.sql'), 'before');
   const preview = await backupAction.preview(running('x.sql'));
   expect(preview.choices.map(({ id }) => id)).toEqual(['leave', 'replace']);
-  expect(preview.effects.join(' ')).toContain('x.sql is there already');
-  expect(await backupAction.run(running('x.sql', 'leave'))).toBe('left as it was');
-  await expect(backupAction.run(running('x.sql', 'go'))).rejects.toThrow('is there by now');
+  expect(preview.effects.join(' ')).toContain('x.sql');
+  expect(await backupAction.run(running('x.sql', 'leave'))).toBe(cancelledMessage);
+  await expect(backupAction.run(running('x.sql', 'go'))).rejects.toMatchObject({ code: 'precondition.file-exists' });
   expect(readFileSync(join(folder, 'x.sql'), 'utf8')).toBe('before');
 });
 
@@ -157,16 +165,12 @@ test('the restore preview lists what is replaced, added and left unchanged', asy
   writeFileSync(join(folder, 'x.sql'), sampleDump());
   const preview = await restoreAction.preview(setUp(server(8_000_000)).running('x.sql'));
   expect(preview).toMatchObject({ refused: null, choices: [{ id: 'go' }] });
-  expect(preview.effects.slice(0, 3)).toEqual([
-    expect.stringMatching(/^paws and postgres on patroni2: /),
-    'Not in the file, and left as they are: other.',
-    'Roles that are added: Odd one.',
-  ]);
+  expect(preview.effects).toMatchSnapshot();
   expect(JSON.stringify(preview)).not.toMatch(/hush-hush|SCRAM|feed/);
 });
 
 test.each([
-  ['without room', sampleDump(), 100_000],
+  ['without enough disk space', sampleDump(), 100_000],
   [
     'with pg_cron',
     sampleDump().replace('CREATE SCHEMA mine', 'CREATE EXTENSION IF NOT EXISTS pg_cron WITH SCHEMA public'),
@@ -177,14 +181,17 @@ test.each([
   const { running } = setUp(server(free));
   const { choices } = await restoreAction.preview(running('x.sql'));
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'in-place']);
-  expect(await restoreAction.run(running('x.sql', 'leave'))).toBe('left as it was');
+  expect(await restoreAction.run(running('x.sql', 'leave'))).toBe(cancelledMessage);
 });
 
 test('rejects a truncated or missing dump before sending anything to the server', async () => {
   writeFileSync(join(folder, 'x.sql'), sampleDump().slice(0, -60));
-  const { run, running } = setUp(() => expect.fail('nothing is sent'));
-  expect((await restoreAction.preview(running('x.sql'))).refused).toContain('cut short');
-  await expect(run(restoreAction, 'x.sql')).rejects.toThrow('cut short');
-  await expect(run(restoreAction, 'none.sql')).rejects.toThrow("none.sql can't be read");
+  const { run, running } = setUp(() => expect.fail('no command may be sent to the server'));
+  expect((await restoreAction.preview(running('x.sql'))).refused).toContain('truncated');
+  await expect(run(restoreAction, 'x.sql')).rejects.toMatchObject({ code: 'precondition.invalid-dump' });
+  await expect(run(restoreAction, 'none.sql')).rejects.toMatchObject({
+    code: 'precondition.unreadable-file',
+    message: expect.stringContaining('none.sql'),
+  });
   expect(existsSync(join(folder, 'none.sql'))).toBe(false);
 });

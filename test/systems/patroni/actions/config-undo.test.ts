@@ -10,14 +10,14 @@ import { accessTo, closedPort } from '../../fake-server.ts';
 
 /** Fakes three Patroni members that share one configuration. The first member's REST API is unreachable. */
 async function cluster(config: Record<string, unknown>) {
-  const asked: unknown[] = [];
+  const requests: unknown[] = [];
   let reportedConfig = config;
   const [first, ...others] = threeMembersOf('patroni');
   const access: Access[] = first === undefined ? [] : [{ ...accessTo(await closedPort(), 'patroni'), member: first }];
   for (const member of others) {
     const { port } = await startHttp((path, body, _response, { method }) => {
       if (method === 'GET' && path === '/config') return { body: reportedConfig };
-      asked.push({ method, path, body });
+      requests.push({ method, path, body });
       for (const [key, value] of Object.entries(body as object)) {
         if (value === null) delete config[key];
         else config[key] = value;
@@ -29,24 +29,24 @@ async function cluster(config: Record<string, unknown>) {
   const stale = (before: Record<string, unknown>): void => {
     reportedConfig = before;
   };
-  return { access, asked, config, stale };
+  return { access, requests, config, stale };
 }
 
 test('removes a setting that was previously unset, and is idempotent', async () => {
-  const { access, asked, config } = await cluster({ ttl: 20 });
+  const { access, requests, config } = await cluster({ ttl: 20 });
   const undo = await createPatroniConfigUndo(access);
   config.synchronous_node_count = 2;
-  expect(await undoPatroniConfigChange(undo, access)).toBe('synchronous_node_count is unset again');
+  expect(await undoPatroniConfigChange(undo, access)).toMatch(/synchronous_node_count .*unset/);
   expect(await undoPatroniConfigChange(undo, access)).toBeNull();
   expect(config).toEqual({ ttl: 20 });
-  expect(asked[0]).toEqual({ method: 'PATCH', path: '/config', body: { synchronous_node_count: null } });
+  expect(requests[0]).toEqual({ method: 'PATCH', path: '/config', body: { synchronous_node_count: null } });
 });
 
 test('restores the previous value of a setting', async () => {
   const { access, config } = await cluster({ synchronous_node_count: 1 });
   const undo = await createPatroniConfigUndo(access);
   config.synchronous_node_count = 4;
-  expect(await undoPatroniConfigChange(undo, access)).toBe('synchronous_node_count is 1 again');
+  expect(await undoPatroniConfigChange(undo, access)).toMatch(/synchronous_node_count .*\b1\b/);
   expect(config).toEqual({ synchronous_node_count: 1 });
 });
 

@@ -65,14 +65,14 @@ test('rejects a dump that is truncated at any position', () => {
 });
 
 test.each([
-  ['other SQL', 'select 1;\n', /not a dump/],
-  ['CRLF', sampleDump().replaceAll('\n', '\r\n'), /line ends of Windows/],
+  ['other SQL', 'select 1;\n', /not a pg_dumpall dump/],
+  ['CRLF', sampleDump().replaceAll('\n', '\r\n'), /Windows/],
   ['--clean', sampleDump().replace('-- Roles', 'DROP DATABASE paws;'), /--clean/],
   ['a short \\connect', sampleDump().replace('\\connect paws', '\\c paws'), /psql command/],
   ['an indented \\connect', sampleDump().replace('\\connect paws', ' \\connect paws'), /backslash/],
   ['a database that is not created', sampleDump().replace('\\connect paws', '\\connect other'), /"other"/],
-  ['an open quote', sampleDump().replace('CREATE SCHEMA mine', 'CREATE SCHEMA "mine'), /cut short/],
-  ['rows without an end', sampleDump().replace('\\.\n', ''), /cut short/],
+  ['an open quote', sampleDump().replace('CREATE SCHEMA mine', 'CREATE SCHEMA "mine'), /truncated/],
+  ['COPY data without a terminator', sampleDump().replace('\\.\n', ''), /truncated/],
 ])('%s is refused', (_, text, message) => {
   expect(facts(text).problem).toMatch(message);
 });
@@ -82,7 +82,7 @@ test('rejects a UTF-16 dump and a dump from a newer server', () => {
   utf16.push(Buffer.from(`\uFEFF${sampleDump()}`, 'utf16le'));
   expect(utf16.facts().problem).toMatch(/UTF-16/);
   expect(restoreVersionProblem('x.sql', facts(sampleDump()), 150_001)).toBeNull();
-  expect(restoreVersionProblem('x.sql', facts(sampleDump()), 140_005)).toMatch(/15\.18, newer/);
+  expect(restoreVersionProblem('x.sql', facts(sampleDump()), 140_005)).toMatch(/15\.18.*\b14\b/);
 });
 
 test('creates new roles first, and alters existing ones in the swap without changing their passwords', () => {

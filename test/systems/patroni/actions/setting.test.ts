@@ -34,12 +34,15 @@ test.each([
   expect(toConfigPatch(parseSetting(text))).toEqual(patch);
 });
 
-test.each([['max_connections'], ['= 60'], ['pause = true'], ['cluster_name = other'], ['drop table x; = 1']])(
-  '"%s" is none',
-  (text) => {
-    expect(() => parseSetting(text)).toThrow();
-  },
-);
+test.each([
+  ['max_connections', 'usage.invalid-setting'],
+  ['= 60', 'usage.invalid-setting'],
+  ['pause = true', 'usage.pause-setting'],
+  ['cluster_name = other', 'usage.managed-setting'],
+  ['drop table x; = 1', 'usage.invalid-setting'],
+])('rejects "%s" with %s', (text, code) => {
+  expect(() => parseSetting(text)).toThrow(expect.objectContaining({ code }));
+});
 
 test('the diff shows the changed lines under their parent keys', () => {
   expect(settingDiffOf(config, parseSetting('max_connections = 60'))).toEqual([
@@ -66,10 +69,10 @@ test('redacts free text but not numbers, sizes or on/off values', () => {
 
 test('warns about timings that the leader lease does not outlast', () => {
   expect(timingWarnings(config, parseSetting('retry_timeout = 10'))).toEqual([
-    'loop_wait + 2 × retry_timeout is 22 s, more than ttl 20 s: a leader that is slow to reach etcd once is demoted.',
+    expect.stringMatching(/retry_timeout .*22 s.* ttl 20 s/),
   ]);
   expect(timingWarnings(config, parseSetting('ttl =')), 'its default is 30').toEqual([]);
-  expect(timingWarnings(config, parseSetting('ttl = 15'))).toContainEqual(expect.stringMatching(/goes on with 20/));
+  expect(timingWarnings(config, parseSetting('ttl = 15'))).toContainEqual(expect.stringMatching(/\b20\b.*minimum/));
   expect(timingWarnings(config, parseSetting('work_mem = 1MB'))).toEqual([]);
   expect(timingWarnings(config, parseSetting('loop_wait = 3'))).toEqual([]);
 });
@@ -83,19 +86,17 @@ const parameter = { name: 'x', shown: '', context: 'sighup', type: 'integer', al
 test.each([
   [{}, 50, null],
   [{}, '4MB', null],
-  [{}, 500, 'x is between 1 and 100'],
-  [{}, 'many', 'x is a number, and "many" is none'],
-  [{ type: 'bool' }, 'perhaps', 'x is on or off'],
+  [{}, 500, /1 and 100/],
+  [{}, 'many', /number.*"many"/],
+  [{ type: 'bool' }, 'perhaps', /on or off/],
   [{ type: 'bool' }, true, null],
-  [{ type: 'enum', allowed: ['minimal', 'replica'] }, 'logical', 'x is one of minimal, replica'],
+  [{ type: 'enum', allowed: ['minimal', 'replica'] }, 'logical', /minimal, replica/],
   [{ type: 'enum', allowed: ['minimal', 'replica'] }, 'Replica', null],
-  [
-    { type: 'integer', name: 'max_connections' },
-    10,
-    'Patroni takes no max_connections under 25, and would set 100 instead',
-  ],
+  [{ type: 'integer', name: 'max_connections' }, 10, /max_connections.* 25.* 100/],
   [{ type: 'integer', name: 'max_connections' }, 25, null],
-  [{ context: 'internal' }, 1, "x is told by PostgreSQL and can't be set"],
+  [{ context: 'internal' }, 1, /read-only/],
 ])('validates a parameter %j against the value %j', (parts, value, expected) => {
-  expect(validateParameterValue({ ...parameter, ...parts }, value)).toBe(expected);
+  expect(validateParameterValue({ ...parameter, ...parts }, value)).toEqual(
+    expected && expect.stringMatching(expected),
+  );
 });

@@ -15,7 +15,7 @@ type PatroniReply = { readonly status: number; readonly text: string };
 const one = (): string => 'pg-one';
 
 /** Fakes three Patroni members with the first as leader. Every POST gets `answer` as its response. */
-async function cluster(answer: PatroniReply, { sync = true, leader = one, asked = [] as unknown[] } = {}) {
+async function cluster(answer: PatroniReply, { sync = true, leader = one, requests = [] as unknown[] } = {}) {
   const access: Access[] = [];
   const names = ['pg-one', 'pg-two', 'pg-three'];
   for (const [index, member] of threeMembersOf('patroni').entries()) {
@@ -25,7 +25,7 @@ async function cluster(answer: PatroniReply, { sync = true, leader = one, asked 
         return { body: { state: 'running', role, patroni: { name: names[index], scope: 'x', version: '4.0.7' } } };
       }
       if (path === '/cluster') return { body: { members: names.map((name) => ({ name, role: roleOf(name) })) } };
-      asked.push({ member: member.name, path: `${method} ${path}`, body, authorization: headers.authorization });
+      requests.push({ member: member.name, path: `${method} ${path}`, body, authorization: headers.authorization });
       return { status: answer.status, body: answer.text };
     });
     const roleOf = (name: string) =>
@@ -33,15 +33,15 @@ async function cluster(answer: PatroniReply, { sync = true, leader = one, asked 
     const credentials = { username: 'me', password: 'a secret' };
     access.push({ ...accessTo(port, 'patroni'), member: { ...member, aliases: [names[index] ?? ''] }, credentials });
   }
-  return { access, asked };
+  return { access, requests };
 }
 
 const success = { status: 200, text: 'Successfully switched over to "pg-three"' };
 
 test("asks the leader to switch over to the sync standby, using Patroni's member names", async () => {
-  const { access, asked } = await cluster(success);
+  const { access, requests } = await cluster(success);
   expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: null })).toBe(success.text);
-  expect(asked).toEqual([
+  expect(requests).toEqual([
     {
       member: 'patroni1',
       path: 'POST /switchover',
@@ -52,10 +52,10 @@ test("asks the leader to switch over to the sync standby, using Patroni's member
 });
 
 test('lets Patroni choose the candidate if there is no sync standby', async () => {
-  const { access, asked } = await cluster(success, { sync: false });
+  const { access, requests } = await cluster(success, { sync: false });
   await switchOverPatroni({ access, leader: 'patroni1', candidate: null });
-  expect(asked).toMatchObject([{ body: { leader: 'pg-one' } }]);
-  expect(asked).not.toMatchObject([{ body: { candidate: expect.anything() } }]);
+  expect(requests).toMatchObject([{ body: { leader: 'pg-one' } }]);
+  expect(requests).not.toMatchObject([{ body: { candidate: expect.anything() } }]);
 });
 
 test("a refusal includes Patroni's message but not the password", async () => {
@@ -63,7 +63,7 @@ test("a refusal includes Patroni's message but not the password", async () => {
   const refused = switchOverPatroni({ access, leader: 'patroni1', candidate: 'patroni2' });
   await expect(refused).rejects.toMatchObject({
     kind: 'rejected',
-    message: expect.stringMatching(/^patroni1 .* said no: HTTP 412, candidate name does not match with sync_standby$/),
+    message: expect.stringMatching(/^patroni1 .*HTTP 412, candidate name does not match with sync_standby$/),
   });
   await expect(refused).rejects.not.toThrow(/secret/);
 });
@@ -71,11 +71,11 @@ test("a refusal includes Patroni's message but not the password", async () => {
 test('keeps polling after "status unknown" and succeeds when a new leader appears', async () => {
   const unknown = { status: 503, text: 'Switchover status unknown' };
   let polls = 0;
-  const leader = () => (asked.length > 0 && ++polls > 4 ? 'pg-two' : 'pg-one');
-  const asked: unknown[] = [];
-  const { access } = await cluster(unknown, { leader, asked });
+  const leader = () => (requests.length > 0 && ++polls > 4 ? 'pg-two' : 'pg-one');
+  const requests: unknown[] = [];
+  const { access } = await cluster(unknown, { leader, requests });
   expect(await switchOverPatroni({ access, leader: 'patroni1', candidate: 'patroni2' })).toBe(unknown.text);
-  expect(asked).toHaveLength(1);
+  expect(requests).toHaveLength(1);
 });
 
 test('does not keep polling after a failed switchover', async () => {
@@ -91,26 +91,26 @@ test('retries a switchover that Patroni abandoned, but not one that it refused',
   const request = { leader: 'patroni1', candidate: 'patroni2' };
   const tried = switchOverWithRetry({ ...request, access: failed.access }, (text) => messages.push(text));
   await expect(tried).rejects.toThrow(/Switchover failed/);
-  expect(failed.asked).toHaveLength(2);
+  expect(failed.requests).toHaveLength(2);
   expect(messages).toHaveLength(1);
   const refused = await cluster({ status: 412, text: 'no' });
   await expect(switchOverWithRetry({ ...request, access: refused.access }, () => {})).rejects.toThrow(/412/);
-  expect(refused.asked).toHaveLength(1);
+  expect(refused.requests).toHaveLength(1);
 });
 
 test('a failover request names only the candidate and goes to any responsive member', async () => {
-  const { access, asked } = await cluster(success);
+  const { access, requests } = await cluster(success);
   const [first, ...others] = access;
   if (first === undefined) throw new Error('no members');
   const dead = { ...first, endpoint: { via: 'published', host: '127.0.0.1', port: await closedPort() } } as const;
   await failOverPatroni({ access: [dead, ...others], candidate: 'patroni2' });
-  expect(asked).toMatchObject([{ member: 'patroni2', path: 'POST /failover', body: { candidate: 'pg-two' } }]);
+  expect(requests).toMatchObject([{ member: 'patroni2', path: 'POST /failover', body: { candidate: 'pg-two' } }]);
 });
 
 test('fails as unreachable if no member answers', async () => {
   const endpoint = { via: 'published', host: '127.0.0.1', port: await closedPort() } as const;
   const access = threeMembersOf('patroni').map((member) => ({ ...accessTo(1, 'patroni'), member, endpoint }));
   await expect(switchOverPatroni({ access, leader: 'patroni1', candidate: null })).rejects.toMatchObject({
-    kind: 'unreachable',
+    code: 'unreachable.no-member',
   });
 });

@@ -3,7 +3,7 @@ import type { PushNotification } from '../../../../source/base/push.ts';
 import type { Access } from '../../../../source/engine/types.ts';
 import { maintainPatroniKeyWatches } from '../../../../source/systems/patroni/ask/keep-patroni-keys.ts';
 import { createEtcdStore, startEtcd, startHttp } from '../../../drills/fake-etcd.ts';
-import { collectSignals, threeMembersOf } from '../../../drills/signals.ts';
+import { threeMembersOf } from '../../../drills/signals.ts';
 import { accessTo, closedPort } from '../../fake-server.ts';
 
 const patroni = async (): Promise<readonly Access[]> => {
@@ -23,30 +23,28 @@ async function twoMembers() {
 
 /** Watches Patroni's keys on these etcd members and collects the emitted events. */
 async function startWatching(...access: readonly Access[]) {
-  const collector = collectSignals();
   const pushes: PushNotification[] = [];
-  let troubles = 0;
+  let endedWatches = 0;
   const members = await patroni();
-  const emit = (push: PushNotification) => {
-    pushes.push(push);
-    collector.tell(push);
-  };
+  const emit = (push: PushNotification) => void pushes.push(push);
+  /** Returns each event as its code and subject, oldest first. */
+  const events = () => pushes.map(({ event }) => `${event?.code} ${event?.subject ?? ''}`.trim());
+  const next = (event: string) => expect.poll(events, { timeout: 5_000, interval: 10 }).toContain(event);
   const keeper = maintainPatroniKeyWatches(emit, () => {
-    troubles += 1;
+    endedWatches += 1;
   });
   onTestFinished(keeper.close);
   const follow = (...found: readonly Access[]) => keeper.follow([...members, ...found]);
   follow(...access);
-  return { ...collector, pushes, follow, troubles: () => troubles };
+  return { events, next, pushes, follow, endedWatches: () => endedWatches };
 }
-const again = /watched again/;
 
 test('watches all keys except those that change with every write', async () => {
   const one = await startEtcd();
   await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
-  const asked = one.asked.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
-  expect(asked).toEqual([
+  const ranges = one.asked.filter(({ path }) => path === '/v3/watch').map(({ body }) => rangeOf(body));
+  expect(ranges).toEqual([
     ['/service/paws/config', '/service/paws/members/'],
     ['/service/paws/sync', ''],
   ]);
@@ -62,21 +60,27 @@ test('turns key changes into events, attributed to the etcd member that reported
   one.say('config', '{"pause":true,"ttl":20}', 104);
   one.say('config', '{"ttl":30}', 105);
   one.say('history', '[[1,42,"no recovery target specified","2026-11-24T04:25:34.160000+00:00","patroni3"]]', 106);
-  await next(/timeline 1/);
+  await next('patroni.timeline-changed patroni3');
   expect(pushes.map(({ event }) => event)).toMatchObject([
-    { text: 'asked for a new leader: patroni3 instead of patroni1', by: null, mark: 'cause' },
     {
-      text: 'leader key gone: patroni1 no longer leads',
+      code: 'patroni.switchover-requested',
+      text: expect.stringMatching(/patroni1 to patroni3/),
+      by: null,
+      mark: 'cause',
+    },
+    {
+      code: 'patroni.leader-lost',
+      subject: 'patroni1',
       by: 'etcd1',
       mark: 'detected',
       implies: [{ topic: 'patroni.leader', value: null }],
     },
-    { text: 'patroni3 holds the leader key', mark: 'elected', fact: { topic: 'patroni.leader', value: 'patroni3' } },
-    { text: 'paused: no automatic failover', fact: { topic: 'patroni.paused', value: 'yes' } },
-    { text: 'resumed', fact: { topic: 'patroni.paused', value: 'no' } },
-    { text: 'configuration changed: ttl' },
+    { code: 'patroni.leader-changed', mark: 'elected', fact: { topic: 'patroni.leader', value: 'patroni3' } },
+    { code: 'patroni.maintenance-on', fact: { topic: 'patroni.paused', value: 'yes' } },
+    { code: 'patroni.maintenance-off', fact: { topic: 'patroni.paused', value: 'no' } },
+    { code: 'patroni.config-changed', text: expect.stringMatching(/: ttl$/) },
     {
-      text: 'timeline 1 → 2',
+      code: 'patroni.timeline-changed',
       subject: 'patroni3',
       at: Date.parse('2026-11-24T04:25:34.160Z'),
       fact: { topic: 'patroni.timeline', value: '2' },
@@ -86,35 +90,34 @@ test('turns key changes into events, attributed to the etcd member that reported
 
 test('reports once that nothing was missed when one of two watches breaks and recovers', async () => {
   const [one, two] = await twoMembers();
-  const { lines, next, troubles } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
+  const { pushes, events, next, endedWatches } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
   one.drop();
   two.say('leader', null, 101);
   two.say('leader', 'patroni2', 102);
-  await next(again);
-  expect(lines()).toEqual([
-    'detected etcd leader key gone: patroni1 no longer leads',
-    'elected etcd patroni2 holds the leader key',
-    "note etcd etcd1: Patroni's keys are watched again; nothing was missed",
+  await next('patroni.watch-restored etcd1');
+  expect(events()).toEqual([
+    'patroni.leader-lost patroni1',
+    'patroni.leader-changed patroni2',
+    'patroni.watch-restored etcd1',
   ]);
-  expect(troubles()).toBeGreaterThan(0);
+  expect(pushes).toMatchObject([{ kind: 'detected' }, { kind: 'elected' }, { kind: 'note', event: { level: 'info' } }]);
+  expect(endedWatches()).toBeGreaterThan(0);
   expect(one.watches.slice(2).toSorted()).toEqual(['101', '103']);
 });
 
 test('after all watches were down, reports one recovery and marks the missed changes as late', async () => {
   const [one, two] = await twoMembers();
-  const { pushes, lines, next } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
+  const { pushes, events, next } = await startWatching(etcd(one.port, 1), etcd(two.port, 2));
   await expect.poll(() => one.streams() + two.streams()).toBe(4);
   const before = performance.now();
   one.drop();
   two.drop();
   one.onWatch({ revision: 103, events: [['leader', 'patroni2', 102]] });
   two.onWatch({ revision: 103, events: [['leader', 'patroni2', 102]] });
-  await next(again);
-  expect(lines()).toEqual([
-    'elected etcd patroni2 holds the leader key',
-    expect.stringMatching(/^note etcd Patroni's keys are watched again, after \d\.\d s; nothing was missed$/),
-  ]);
+  await next('patroni.watch-restored');
+  expect(events()).toEqual(['patroni.leader-changed patroni2', 'patroni.watch-restored']);
+  expect(pushes[1]?.event).toMatchObject({ level: 'info', text: expect.stringMatching(/\d\.\d s/) });
   const since = pushes[0]?.lateSince ?? 0;
   expect(since).toBeGreaterThanOrEqual(before);
   expect(since).toBeLessThan(pushes[0]?.at ?? 0);
@@ -130,41 +133,37 @@ test('marks a change from an unwatched period as late, whichever member delivers
   await expect.poll(() => one.watches.length).toBe(4);
   await expect.poll(one.streams).toBe(2);
   follow(etcd(one.port, 1), etcd(two.port, 2));
-  await next(/patroni2 holds/);
+  await next('patroni.leader-changed patroni2');
   expect(pushes[0]?.lateSince).toBeLessThan(pushes[0]?.at ?? 0);
 });
 
 test('reports compacted revisions and reads the current values instead', async () => {
   const one = await startEtcd();
-  const { lines, next } = await startWatching(etcd(one.port, 1));
+  const { pushes, events, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.onWatch({ revision: 300, compacted: 201 });
   one.stands({ leader: 'patroni3', revision: 150 });
   one.drop();
-  await next(again);
-  expect(lines()).toEqual([
-    'elected etcd patroni3 holds the leader key',
-    expect.stringMatching(
-      /watched again, after .* s; what changed in revisions 101 to 200 may be missing: etcd has compacted them$/,
-    ),
-  ]);
+  await next('patroni.watch-restored');
+  expect(events()).toEqual(['patroni.leader-changed patroni3', 'patroni.watch-restored']);
+  expect(pushes[1]?.event).toMatchObject({ level: 'warning', text: expect.stringContaining('101 to 200') });
 });
 
 test("resumes from the last revision when a member's address changes", async () => {
   const [one, two] = await twoMembers();
-  const { lines, next, follow } = await startWatching(etcd(one.port, 1));
+  const { events, next, follow } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.say('leader', null, 105);
-  await next(/gone/);
+  await next('patroni.leader-lost patroni1');
   follow(etcd(two.port, 1));
   await expect.poll(one.streams).toBe(0);
   await expect.poll(two.streams).toBe(2);
   expect(two.watches.toSorted()).toEqual(['101', '106']);
   two.say('leader', 'patroni2', 106);
-  await next(/patroni2 holds/);
+  await next('patroni.leader-changed patroni2');
   follow();
   await expect.poll(two.streams).toBe(0);
-  expect(lines()).toHaveLength(2);
+  expect(events()).toHaveLength(2);
 });
 
 test('starts watching an initially unreachable etcd once it is reachable', async () => {
@@ -173,22 +172,22 @@ test('starts watching an initially unreachable etcd once it is reachable', async
   follow(etcd(one.port, 1));
   await expect.poll(one.streams, { timeout: 8_000 }).toBe(2);
   one.say('leader', 'patroni2', 101);
-  await next(/patroni2 holds/);
+  await next('patroni.leader-changed patroni2');
 }, 15_000);
 
 test('watches a recreated etcd cluster with the same members from its own revision', async () => {
   const one = await startEtcd();
-  const { lines, next } = await startWatching(etcd(one.port, 1));
+  const { events, next } = await startWatching(etcd(one.port, 1));
   await expect.poll(one.streams).toBe(2);
   one.say('leader', 'patroni2', 5_000);
-  await next(/patroni2 holds/);
+  await next('patroni.leader-changed patroni2');
   Object.assign(one.store, createEtcdStore('/service/paws/', { revision: 40 }));
   one.drop();
-  await next(/another etcd holds the keys now/);
+  await next('patroni.etcd-replaced');
   await expect.poll(() => one.watches.slice(-2)).toEqual(['41', '41']);
   one.say('leader', 'patroni3', 41);
-  await next(/patroni3 holds/);
-  expect(lines()).toHaveLength(3);
+  await next('patroni.leader-changed patroni3');
+  expect(events()).toHaveLength(3);
 });
 
 test('stops watching an unrelated etcd cluster that does not hold the keys', async () => {
@@ -196,11 +195,11 @@ test('stops watching an unrelated etcd cluster that does not hold the keys', asy
     await startEtcd(),
     await startEtcd({ at: '/x/', store: createEtcdStore('/x/', { revision: 7, cluster: '2' }) }),
   ];
-  const { lines, next } = await startWatching(etcd(other.port, 1), etcd(one.port, 2));
+  const { events, next } = await startWatching(etcd(other.port, 1), etcd(one.port, 2));
   await expect.poll(() => [one.streams(), other.watches.length > 0 && other.streams()]).toEqual([2, 0]);
   one.say('leader', 'patroni2', 101);
-  await next(/patroni2 holds/);
-  expect(lines()).toHaveLength(1);
+  await next('patroni.leader-changed patroni2');
+  expect(events()).toHaveLength(1);
 });
 
 function rangeOf(body: unknown): readonly string[] {

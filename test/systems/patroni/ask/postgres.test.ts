@@ -44,7 +44,9 @@ test('lag is null if the role may not see it, and is never negative', () => {
 });
 
 test.each([undefined, {}, { in_recovery: 'f' }])('rejects %j as a status row', (row) => {
-  expect(() => parsePostgres(row, 'Postgres of patroni1')).toThrow(/^Postgres of patroni1 answered something/);
+  expect(() => parsePostgres(row, 'patroni1')).toThrow(
+    expect.objectContaining({ code: 'garbage', message: expect.stringMatching(/^patroni1 /) }),
+  );
 });
 
 const counters = (transactions: number, sessionMs: number | null = null, connections = 3) => ({
@@ -58,18 +60,18 @@ test('the first sample gives no rate', () => {
 });
 
 test('an idle database shows 0, although Postgres counts the polling queries late and in batches', () => {
-  let counted = updateTransactionRate(initialRateState, counters(5000), 0);
+  let state = updateTransactionRate(initialRateState, counters(5000), 0);
   const rates = [5000, 5002, 5002, 5002, 5005, 5006].map((transactions, index) => {
-    counted = updateTransactionRate(counted, counters(transactions), (index + 1) * 1000);
-    return counted.perSecond;
+    state = updateTransactionRate(state, counters(transactions), (index + 1) * 1000);
+    return state.perSecond;
   });
   expect(rates).toEqual([0, 0, 0, 0, 0, 0]);
 });
 
 test('computes the rate per second over the elapsed time, to two decimals', () => {
-  const counted = updateTransactionRate(initialRateState, counters(1000), 0);
-  expect(updateTransactionRate(counted, counters(1302), 1500).perSecond).toBe(200);
-  expect(updateTransactionRate(counted, counters(1102), 3000).perSecond).toBe(33.33);
+  const state = updateTransactionRate(initialRateState, counters(1000), 0);
+  expect(updateTransactionRate(state, counters(1302), 1500).perSecond).toBe(200);
+  expect(updateTransactionRate(state, counters(1102), 3000).perSecond).toBe(33.33);
 });
 
 test('keeps the previous rate (initially null) if polled again before the statistics can have changed', () => {
@@ -83,8 +85,8 @@ test('keeps the previous rate (initially null) if polled again before the statis
 });
 
 test('after a statistics reset, the rate is null for one sample', () => {
-  const counted = updateTransactionRate(initialRateState, counters(1000), 0);
-  const reset = updateTransactionRate(counted, counters(3), 1000);
+  const state = updateTransactionRate(initialRateState, counters(1000), 0);
+  const reset = updateTransactionRate(state, counters(3), 1000);
   expect(reset.perSecond).toBeNull();
   expect(updateTransactionRate(reset, counters(15), 2000).perSecond).toBe(10);
 });
@@ -97,19 +99,19 @@ test('ignores a delayed statistics flush when computing the rate', () => {
     [2_000, 409, 23_467],
     [3_000, 420, 24_474],
   ] as const;
-  let counted = initialRateState;
+  let state = initialRateState;
   const rates = samples.map(([at, transactions, sessionMs]) => {
-    counted = updateTransactionRate(counted, counters(transactions, sessionMs), at);
-    return counted.perSecond;
+    state = updateTransactionRate(state, counters(transactions, sessionMs), at);
+    return state.perSecond;
   });
   expect(rates).toEqual([null, 8, 8, 10]);
 });
 
 test('does not mistake a busy database with many sessions for a delayed flush', () => {
-  const counted = updateTransactionRate(initialRateState, counters(0, 0, 20), 0);
-  expect(updateTransactionRate(counted, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
+  const state = updateTransactionRate(initialRateState, counters(0, 0, 20), 0);
+  expect(updateTransactionRate(state, counters(3_002, 24_000, 20), 1_000).perSecond).toBe(3_000);
   // Half of the sessions have ended and flushed their last second.
-  expect(updateTransactionRate(counted, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
+  expect(updateTransactionRate(state, counters(3_002, 24_000, 10), 1_000).perSecond).toBe(3_000);
 });
 
 /** Starts a server that rejects the startup message with an error, as Postgres does. */

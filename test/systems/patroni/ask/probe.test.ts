@@ -104,16 +104,18 @@ test('without a leader, the cluster is unlocked and unknown lag is null', () => 
 });
 
 test.each([null, [], 'ok', { state: 'running' }, { members: [] }])('rejects %j as a Patroni status', (body) => {
-  expect(() => parsePatroni(body, 'patroni1')).toThrow(/^patroni1 answered something that cannot be read/);
+  expect(() => parsePatroni(body, 'patroni1')).toThrow(
+    expect.objectContaining({ code: 'garbage', message: expect.stringMatching(/^patroni1 /) }),
+  );
 });
 
 /** Serves like Patroni: HTTP/1.0 without Content-Length, closing each connection. A `null` answer hangs. */
 async function serve(answers: (path: string) => RecordedResponse | null) {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const server = await startServer((socket) => {
     socket.once('data', (request: Buffer) => {
       const path = request.toString().split(' ')[1] ?? '';
-      asked.push(path);
+      requests.push(path);
       const answer = answers(path);
       if (answer === null) return;
       socket.end(
@@ -121,7 +123,7 @@ async function serve(answers: (path: string) => RecordedResponse | null) {
       );
     });
   });
-  return { server, asked };
+  return { server, requests };
 }
 
 const routeTo = (answers: RecordedResponses) => (path: string) =>
@@ -131,9 +133,9 @@ test('fetches the history on the first poll and when the timeline changes', asyn
   const before = read('healthy-leader');
   const own = { status: 200, body: { ...before.own.body, timeline: 2 } };
   let current = before;
-  const { server, asked } = await serve((path) => routeTo(current)(path));
+  const { server, requests } = await serve((path) => routeTo(current)(path));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
-  const histories = () => asked.filter((path) => path === '/history').length;
+  const histories = () => requests.filter((path) => path === '/history').length;
 
   const first = await probe.ask();
   expect(first.cluster?.members).toHaveLength(3);
@@ -157,13 +159,13 @@ test('requests missing settings on every poll until the cluster has them, then s
   const answers = read('healthy-leader');
   const set = { status: 200, body: { ttl: 20, synchronous_mode: true } } as unknown as RecordedResponse;
   let config: RecordedResponse = { status: 502, body: null } as unknown as RecordedResponse;
-  const { server, asked } = await serve((path) => (path === '/config' ? config : routeTo(answers)(path)));
+  const { server, requests } = await serve((path) => (path === '/config' ? config : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
   for (let poll = 0; poll < 2; poll++) expect((await probe.ask()).settings).toBeNull();
   config = set;
   for (let poll = 0; poll < 3; poll++) expect((await probe.ask()).settings).toMatchObject({ synchronousMode: 'on' });
-  expect(asked.filter((path) => path === '/config')).toHaveLength(3);
-  expect(asked.filter((path) => path === '/history')).toHaveLength(1);
+  expect(requests.filter((path) => path === '/config')).toHaveLength(3);
+  expect(requests.filter((path) => path === '/history')).toHaveLength(1);
   probe.close();
 });
 
@@ -180,26 +182,26 @@ test("returns the member's own status when /cluster hangs, as it does without a 
 test('when all optional requests hang, answers in time, backs off and leaves no socket open', async () => {
   const answers = read('healthy-replica');
   let hangs = true;
-  const { server, asked } = await serve((path) => (hangs && path !== '/health' ? null : routeTo(answers)(path)));
+  const { server, requests } = await serve((path) => (hangs && path !== '/health' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 400);
   expect(await probe.ask()).toMatchObject({ role: 'replica', cluster: null, history: null });
   await expect.poll(server.open).toBe(0);
 
   hangs = false;
-  const before = asked.length;
+  const before = requests.length;
   for (let poll = 0; poll < 3; poll++) expect((await probe.ask()).cluster).toBeNull();
-  expect(asked.slice(before)).toEqual(['/health', '/health', '/health']);
+  expect(requests.slice(before)).toEqual(['/health', '/health', '/health']);
   probe.close();
 });
 
 test('a hanging /history delays only one poll and does not time it out', async () => {
   const answers = read('healthy-leader');
-  const { server, asked } = await serve((path) => (path === '/history' ? null : routeTo(answers)(path)));
+  const { server, requests } = await serve((path) => (path === '/history' ? null : routeTo(answers)(path)));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1_500);
   expect((await probe.ask()).cluster?.members).toHaveLength(3);
   await probe.ask();
   await probe.ask();
-  expect(asked.filter((path) => path === '/history')).toHaveLength(1);
+  expect(requests.filter((path) => path === '/history')).toHaveLength(1);
   await expect.poll(server.open).toBe(0);
   probe.close();
 });
@@ -207,9 +209,9 @@ test('a hanging /history delays only one poll and does not time it out', async (
 test("fetches /cluster on every third poll and when the member's status changes", async () => {
   const answers = read('healthy-replica');
   let own = answers.own;
-  const { server, asked } = await serve((path) => routeTo({ ...answers, own })(path));
+  const { server, requests } = await serve((path) => routeTo({ ...answers, own })(path));
   const probe = openPatroniProbe(accessTo(server.port, 'patroni'), 1000);
-  const clusters = () => asked.filter((path) => path === '/cluster').length;
+  const clusters = () => requests.filter((path) => path === '/cluster').length;
   for (let poll = 0; poll < 5; poll++) expect((await probe.ask()).cluster?.members).toHaveLength(3);
   expect(clusters()).toBe(2);
   own = { ...own, body: { ...own.body, role: 'primary' } };

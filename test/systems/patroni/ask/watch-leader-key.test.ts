@@ -25,7 +25,7 @@ async function startWatching(access: readonly Access[]) {
 
 test('emits each change once, from the etcd member that reports it first', async () => {
   const [one, two] = [await startEtcd(), await startEtcd()];
-  const { lines, next } = await startWatching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
+  const { signals, next } = await startWatching([...(await patroni()), etcd(one.port, 1), etcd(two.port, 2)]);
   await expect.poll(() => one.streams() + two.streams()).toBe(2);
   one.say('leader', null, 101);
   await next(/detected/);
@@ -35,10 +35,10 @@ test('emits each change once, from the etcd member that reports it first', async
   one.say('leader', 'patroni2', 102);
   one.say('sync', '{"leader":"patroni2","sync_standby":"patroni3"}', 103);
   await next(/sync standby/);
-  expect(lines()).toEqual([
-    'detected etcd leader key gone: patroni1 no longer leads',
-    'elected etcd patroni2 holds the leader key',
-    'note etcd patroni3 is now the sync standby',
+  expect(signals).toMatchObject([
+    { kind: 'detected', source: 'etcd', text: expect.stringContaining('patroni1') },
+    { kind: 'elected', source: 'etcd', leader: 'patroni2' },
+    { kind: 'note', source: 'etcd', text: expect.stringContaining('patroni3') },
   ]);
 });
 
@@ -47,12 +47,12 @@ test('tolerates an etcd member that is down, and resumes a broken watch where it
   const { next, lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1), etcd(one.port, 2)]);
   one.say('status', '{}', 104);
   one.say('failover', '{"leader":"patroni1","member":"patroni3"}', 105);
-  await next(/asked for a new leader: patroni3 instead of patroni1/);
+  await next(/^note .*patroni1 to patroni3/);
   one.drop();
   await expect.poll(() => one.watches, { timeout: 3_000 }).toEqual(['101', '106']);
   await expect.poll(one.streams).toBe(1);
   one.say('leader', 'patroni3', 106);
-  await next(/elected etcd patroni3 holds the leader key/);
+  await next(/^elected etcd patroni3/);
   expect(lines()).toHaveLength(2);
 });
 
@@ -62,7 +62,7 @@ test('reacquiring the key counts as an election, but rewriting the same value do
   one.say('leader', 'patroni1', 101);
   one.say('leader', null, 102);
   one.say('leader', 'patroni1', 103);
-  await next(/holds the leader key again/);
+  await next(/^elected .* again/);
   expect(lines().map((line) => line.split(' ', 1)[0])).toEqual(['detected', 'elected']);
 });
 
@@ -75,9 +75,7 @@ test('finds the key in a non-default namespace among thousands of other keys', a
 
 test('emits a note if the key cannot be watched', async () => {
   const { lines } = await startWatching([...(await patroni()), etcd(await closedPort(), 1)]);
-  expect(lines()).toEqual([
-    expect.stringMatching(/^note paws-top Patroni's leader key is not watched: .*ECONNREFUSED/),
-  ]);
+  expect(lines()).toEqual([expect.stringMatching(/^note paws-top .*leader key.*ECONNREFUSED/)]);
 });
 
 test('emits nothing and leaves no stream open after close', async () => {

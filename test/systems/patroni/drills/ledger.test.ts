@@ -62,7 +62,7 @@ test.each([
 });
 
 test.each<[string, FakePostgresReply | 'hangs']>([
-  ['ends without a word', { ends: true }],
+  ['closes the connection', { ends: true }],
   ['is shut down', { error: { severity: 'FATAL', code: '57P01', text: 'terminating connection' }, ends: true }],
   ['hangs', 'hangs'],
 ])('a write is indeterminate if the server %s while handling it', async (_, reply) => {
