@@ -21,18 +21,18 @@ const journalIn = (env: NodeJS.ProcessEnv, mend: ApplyUndo = async () => null) =
   });
 /** A stub watchdog that replaces paws-top and only reports that it is ready. */
 const stubWatchdog = "console.log('ready')";
-const busy = `process ${process.pid} is running a drill, or changing the stack: wait until it is done`;
+const busy = { code: 'precondition.busy', message: expect.stringContaining(`process ${process.pid} `) };
 
 test('only one of two concurrent changes gets the lock, but parts of one change may overlap', async () => {
   const env = tempStateEnv();
   const [one, other] = [journalIn(env), journalIn(env)];
   const whole = await one.keep('change of profile to minimal', []);
-  const part = await one.keep('leadership moves to those that stay', []);
-  await expect(other.keep('change of profile to full', [])).rejects.toThrow(busy);
+  const part = await one.keep('leadership moves to the remaining members', []);
+  await expect(other.keep('change of profile to full', [])).rejects.toMatchObject(busy);
   await part();
-  await expect(other.keep('change of profile to full', [])).rejects.toThrow(busy);
+  await expect(other.keep('change of profile to full', [])).rejects.toMatchObject(busy);
   expect(await other.unsettled()).toEqual([
-    `process ${process.pid} is at it (change of profile to minimal): wait until it is done`,
+    expect.stringMatching(`process ${process.pid} .*change of profile to minimal`),
   ]);
   await whole();
   await (await other.keep('change of profile to full', []))();
@@ -44,8 +44,8 @@ test('a change is refused while a drill holds the lock, even before the drill ha
   const env = tempStateEnv();
   const drilling = (await tryLock(join(stackDir(env, 'shop'), 'drilling'))) as FileLock;
   const journal = journalIn(env);
-  expect(await journal.unsettled()).toEqual([`process ${process.pid} runs a drill: wait until it is done`]);
-  await expect(journal.keep('change of profile to minimal', [])).rejects.toThrow(busy);
+  expect(await journal.unsettled()).toEqual([expect.stringMatching(`process ${process.pid} .*drill`)]);
+  await expect(journal.keep('change of profile to minimal', [])).rejects.toMatchObject(busy);
   await drilling.release();
   await (await journal.keep('change of profile to minimal', []))();
 });
@@ -61,7 +61,7 @@ test('a temporary change starts only if the watchdog that would undo it is runni
     mend: async () => null,
     connect: async () => ({ close: () => {} }) as Engine,
   });
-  await expect(withoutWatchdog.keep('leadership moves', undo)).rejects.toThrow('the dead-man did not start');
+  await expect(withoutWatchdog.keep('leadership moves', undo)).rejects.toThrow(/watchdog.*exit code 3/);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toEqual([]);
   const release = await journalIn(env).keep('leadership moves', undo);
   expect((await openJournal({ env, project: 'shop' }).list()).entries).toMatchObject([{ undo }]);
@@ -80,7 +80,10 @@ test('a failed undo does not block a later change, which retries the undo first'
   await release({ left: true });
   expect(await journal.unsettled()).toEqual([]);
   const whole = await journal.keep('change of profile to full', []);
-  await expect(journal.settle()).rejects.toThrow('redis1 refuses connections');
+  await expect(journal.settle()).rejects.toMatchObject({
+    code: 'unreachable.undo-pending',
+    message: expect.stringContaining('redis1 refuses connections'),
+  });
   isReachable = true;
   await journal.settle();
   const { entries } = await openJournal({ env, project: 'shop' }).list();

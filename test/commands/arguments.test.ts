@@ -6,6 +6,9 @@ import { defaultFlags } from '../../source/commands/flags.ts';
 import { commandHelp, helpText } from '../../source/commands/help.ts';
 
 const parse = (...argv: string[]) => parseArguments(argv, () => '1.2.3');
+/** Matches a usage error by its code and by the values that its message must contain. */
+const usageError = (code: string, values: RegExp) =>
+  expect.objectContaining({ code: `usage.${code}`, message: expect.stringMatching(values) });
 
 test('no arguments select the UI with the default flags', () => {
   expect(parse()).toEqual({ command: null, words: [], flags: defaultFlags });
@@ -41,14 +44,14 @@ test('logs follows by default and events only with --follow, and help shows the 
   expect(parse('events')).not.toMatchObject({ flags: { follow: expect.any(Boolean) } });
   expect(() => parse('logs', '--x')).toThrow(/ --no-follow /);
   expect(() => parse('events', '--x')).toThrow(/ --follow /);
-  expect(() => parse('status', '--follow')).toThrow(/unknown flag --follow/);
+  expect(() => parse('status', '--follow')).toThrow(usageError('unknown-flag', /--follow;/));
   expect(helpText()).toMatch(/\[--no-follow\][\s\S]*\[--follow\]/);
 });
 
 test('--from takes a directory for logs and a file for other commands', () => {
   expect(helpText().match(/--from [A-Z]+/g)).toEqual(['--from FILE', '--from FILE', '--from DIR', '--from FILE']);
-  expect(() => parse('logs', '--from=')).toThrow('--from takes a directory');
-  expect(() => parse('events', '--from=')).toThrow('--from takes the file of a recording');
+  expect(() => parse('logs', '--from=')).toThrow(usageError('missing-value', /--from .*directory/));
+  expect(() => parse('events', '--from=')).toThrow(usageError('missing-value', /--from .*file/));
 });
 
 test('up takes a profile as its argument', () => {
@@ -81,31 +84,24 @@ test.each(Object.entries(commands).flatMap(([name, { examples }]) => examples.ma
 );
 
 test.each([
-  [['completion', 'tcsh'], /completion takes bash, zsh, fish/],
-  [['help', 'statsu'], /unknown command "statsu"; there are up/],
-  [['help', 'up', 'now'], /"now" is too much; paws-top help takes \[COMMAND\] only/],
-  [['statsu'], /unknown command "statsu"; there are up, down, profile, status/],
-  [['constructor'], /unknown command "constructor"/],
-  [['--jsno'], /unknown flag --jsno; allowed here: .*--project/],
-  [['up', '--json'], /unknown flag --json; allowed here: .*--install/],
-  [['-x'], /unknown flag -x/],
-  [['up', 'full', 'now'], /"now" is too much; paws-top up takes \[PROFILE\] only/],
-  [['status', 'redis'], /"redis" is too much; paws-top status takes no words/],
-  [['--interval', '0'], /--interval takes milliseconds, 100 or more/],
-  [['--interval', 'soon'], /--interval takes milliseconds, 100 or more/],
-  [['status', '--timeout', '-1'], /--timeout takes seconds, more than 0/],
-  [['--project'], /--project needs a value/],
-  [['--project', '--json'], /--(json|project)/],
-])('%j is rejected with a one-line message that states what is allowed', (argv, message) => {
-  let errorMessage = '';
-  try {
-    parse(...argv);
-  } catch (error) {
-    expect(error).toMatchObject({ kind: 'usage' });
-    errorMessage = (error as Error).message;
-  }
-  expect(errorMessage).toMatch(message);
-  expect(errorMessage).not.toContain('\n');
+  [['completion', 'tcsh'], 'invalid-value', /bash, zsh, fish/],
+  [['help', 'statsu'], 'unknown-command', /"statsu".* up,/],
+  [['help', 'up', 'now'], 'unexpected-argument', /"now".*help .*\[COMMAND/],
+  [['statsu'], 'unknown-command', /"statsu".* up, down, profile, status/],
+  [['constructor'], 'unknown-command', /"constructor"/],
+  [['--jsno'], 'unknown-flag', /--jsno.*--project/],
+  [['up', '--json'], 'unknown-flag', /--json.*--install/],
+  [['-x'], 'unknown-flag', / -x/],
+  [['up', 'full', 'now'], 'unexpected-argument', /"now".*up .*\[PROFILE\]/],
+  [['status', 'redis'], 'unexpected-argument', /"redis".*status/],
+  [['--interval', '0'], 'invalid-value', /--interval .*100/],
+  [['--interval', 'soon'], 'invalid-value', /--interval .*100/],
+  [['status', '--timeout', '-1'], 'invalid-value', /--timeout .* 0/],
+  [['--project'], 'missing-value', /--project/],
+  [['--project', '--json'], 'unknown-flag', /--json/],
+])('%j is rejected with a one-line message that states what is allowed', (argv, code, values) => {
+  expect(() => parse(...argv)).toThrow(usageError(code, values));
+  expect(() => parse(...argv)).toThrow(/^[^\n]+$/);
 });
 
 test('metrics polls less often than the UI unless --interval is given', () => {
@@ -115,6 +111,6 @@ test('metrics polls less often than the UI unless --interval is given', () => {
 
 test('--notify takes one terminal notification plus receivers, and only receivers for metrics', () => {
   expect(parse('--notify', 'bell', '--notify', 'slack')).toMatchObject({ flags: { notify: ['bell', 'slack'] } });
-  expect(() => parse('--notify', 'bell', '--notify', 'osc9')).toThrow('only one of');
-  expect(() => parse('metrics', '--notify', 'bell')).toThrow('--notify takes webhook');
+  expect(() => parse('--notify', 'bell', '--notify', 'osc9')).toThrow(usageError('conflicting-flags', /bell, osc9/));
+  expect(() => parse('metrics', '--notify', 'bell')).toThrow(usageError('invalid-value', /--notify .*: webhook/));
 });

@@ -9,21 +9,21 @@ const offered = async (...words: string[]) =>
     .map((line) => line.split('\t')[0]);
 
 test.each([
-  ['commands, where there is none yet', ['re'], ['record', 'replay', 'restore']],
-  ['what a command takes', ['up', ''], ['profile-of-any', 'another']],
-  ['services of the project that is named', ['--project', 'shop', 'logs', 's'], ['service-of-shop']],
-  ['a service that is not there yet', ['logs', 'another', ''], ['service-of-any']],
-  ['nothing behind the last word', ['up', 'full', ''], []],
-  ['nothing for a command that is none', ['statsu', ''], []],
-  ['flags of the command, but for those that are said', ['status', '--json', '--t'], ['--timeout']],
-  ['flags that are on as their denial', ['logs', '--no-f'], ['--no-follow']],
-  ['what a flag takes', ['logs', '--level', 'wa'], ['warning']],
-  ['the same, as one word', ['logs', '--level=wa'], ['warning']],
-  ['the same, as Bash splits it', ['logs', '--level', '=', 'wa'], ['warning']],
+  ['commands if none has been typed', ['re'], ['record', 'replay', 'restore']],
+  ['the arguments of a command', ['up', ''], ['profile-of-any', 'another']],
+  ['the services of the selected project', ['--project', 'shop', 'logs', 's'], ['service-of-shop']],
+  ['only services that have not been typed', ['logs', 'another', ''], ['service-of-any']],
+  ['nothing after the last argument', ['up', 'full', ''], []],
+  ['nothing for an unknown command', ['statsu', ''], []],
+  ['only flags that have not been typed', ['status', '--json', '--t'], ['--timeout']],
+  ['the --no- form of flags that are on by default', ['logs', '--no-f'], ['--no-follow']],
+  ['the values of a flag', ['logs', '--level', 'wa'], ['warning']],
+  ['the values of a flag in the form --flag=value', ['logs', '--level=wa'], ['warning']],
+  ['the values of a flag when Bash splits --flag=value', ['logs', '--level', '=', 'wa'], ['warning']],
   ['nothing for a number', ['drill', '--repeat', ''], []],
-  ['files', ['drill', '--file', ''], [':file']],
-  ['files of a command', ['backup', 'st'], [':file']],
-  ['a directory, where the same flag takes a file elsewhere', ['logs', '--from', ''], [':directory']],
+  ['files for a flag', ['drill', '--file', ''], [':file']],
+  ['files for a command', ['backup', 'st'], [':file']],
+  ['directories for logs --from, which takes a file in other commands', ['logs', '--from', ''], [':directory']],
 ])('completion offers %s', async (_, words, expected) => {
   expect(await offered(...words)).toEqual(expected);
 });

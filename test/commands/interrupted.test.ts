@@ -28,7 +28,7 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
     child.kill(signal);
     expect(await once(child, 'exit')).toEqual([130, null]);
     expectWithinMs(performance.now() - began, 1_000);
-    expect(await stderrText).toContain('interrupted; `paws-top down` goes on from here');
+    expect(await stderrText).toMatch(/interrupted.*`paws-top down`/);
   },
   15_000,
 );

@@ -28,7 +28,7 @@ test('a time of day within the recording’s first second resolves to its start'
 
 test.each(['', 'yesterday', '+21:10', '90', '+', '25:00'])('--at %j is rejected with the accepted formats', (typed) => {
   expect(() => parseAt(typed, range)).toThrow(
-    expect.objectContaining({ kind: 'usage', message: expect.stringMatching(/^--at takes \+90s .*, not "/) }),
+    expect.objectContaining({ code: 'usage.invalid-value', message: expect.stringMatching(/--at ".*\+90s /) }),
   );
 });
 
@@ -36,7 +36,10 @@ test.each(['+2h', '2h', '2020-01-01'])(
   '--at %s is outside the recording, and the error shows the valid range',
   (typed) => {
     expect(() => parseAt(typed, range)).toThrow(
-      /is not in this recording, which goes from 2026-01-1\d .* to 2026-01-1\d /,
+      expect.objectContaining({
+        code: 'usage.outside-recording',
+        message: expect.stringMatching(/2026-01-1\d .* to 2026-01-1\d /),
+      }),
     );
   },
 );
@@ -58,9 +61,16 @@ async function recorded() {
 async function printed(path: string, at?: string, json = true) {
   const texts: string[] = [];
   const write = async (more: string) => void texts.push(more);
-  const said: string[] = [];
-  const options = { json, color: false, width: 100, ascii: false, write, say: (line: string) => void said.push(line) };
-  return { code: await printRecordedStatus(path, { at, wait: false }, options), text: texts.join(''), said };
+  const warnings: string[] = [];
+  const options = {
+    json,
+    color: false,
+    width: 100,
+    ascii: false,
+    write,
+    say: (line: string) => void warnings.push(line),
+  };
+  return { code: await printRecordedStatus(path, { at, wait: false }, options), text: texts.join(''), warnings };
 }
 
 test('status on a recording prints the report of that time and exits with its verdict', async () => {
@@ -71,7 +81,7 @@ test('status on a recording prints the report of that time and exits with its ve
     [undefined, 2, 1],
   ] as const) {
     const result = await printed(path, at);
-    expect(result).toMatchObject({ code, said: [] });
+    expect(result).toMatchObject({ code, warnings: [] });
     expect(result.text).toBe(`${JSON.stringify(report(served[index] ?? healthySnapshotAfter(0)), null, 2)}\n`);
   }
   expect((await printed(path, '+1s', false)).text).toMatch(/^DEGRADED /);
@@ -82,25 +92,27 @@ test('status for a gap in the recording warns that it shows the last earlier rep
   const { recorder, publish } = recorderAt(path);
   for (const ms of [0, 1_000, 8 * 3_600_000]) publish(healthySnapshotAfter(ms));
   await recorder.stop();
-  const { said, text } = await printed(path, '+3h');
-  expect(said).toEqual([
-    expect.stringMatching(/^nothing was recorded from .*:12 to .*:11: this is how it was before$/),
-  ]);
+  const { warnings, text } = await printed(path, '+3h');
+  expect(warnings).toEqual([expect.stringMatching(/:12 to .*:11\b/)]);
   expect(JSON.parse(text)).toEqual(report(healthySnapshotAfter(1_000)));
-  expect((await printed(path, '+3s')).said).toEqual([]);
+  expect((await printed(path, '+3s')).warnings).toEqual([]);
 });
 
 test('recording to the name demo is refused, because replay could not open it', async () => {
-  const means = { flags: {}, words: ['demo'], env: {} } as unknown as CommandDependencies;
-  await expect(record(means)).rejects.toThrow(/name another file, or \.\/demo$/);
+  const dependencies = { flags: {}, words: ['demo'], env: {} } as unknown as CommandDependencies;
+  await expect(record(dependencies)).rejects.toMatchObject({
+    code: 'usage.reserved-name',
+    message: expect.stringContaining('./demo'),
+  });
 });
 
 test('an invalid file, or --wait with --from, is reported as an error', async () => {
   const path = tempRecordingPath();
   writeFileSync(path, 'something else');
-  await expect(printed(path)).rejects.toThrow(/is no recording of paws-top/);
+  await expect(printed(path)).rejects.toMatchObject({ code: 'precondition.not-a-recording' });
   const options = { json: true, color: false, width: 100, ascii: false, write: async () => {}, say: () => {} };
-  await expect(printRecordedStatus(path, { at: undefined, wait: true }, options)).rejects.toThrow(
-    /leave out --wait, or --from/,
-  );
+  await expect(printRecordedStatus(path, { at: undefined, wait: true }, options)).rejects.toMatchObject({
+    code: 'usage.conflicting-flags',
+    message: expect.stringMatching(/--wait .*--from/),
+  });
 });

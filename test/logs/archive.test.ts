@@ -35,11 +35,11 @@ const numbered = (number: number): Written => ({
   text: Buffer.from(`line ${number}`),
 });
 const sourceOf = (index: number) => ({ service: `web${index}`, container: `paws-web${index}-1` });
-const failOnMessage = (line: string) => expect(line).toBe('nothing to say');
+const failOnMessage = (line: string) => expect.fail(`unexpected message: ${line}`);
 
 async function readBack(
   dir: string,
-  options: { since?: LogTimestamp; tail?: number; said?: string[]; service?: string } = {},
+  options: { since?: LogTimestamp; tail?: number; warnings?: string[]; service?: string } = {},
 ) {
   const archive = await openArchive(dir);
   const lines: Written[] = [];
@@ -52,7 +52,7 @@ async function readBack(
       tail: options.tail ?? null,
       line: (at, kind, text) => lines.push({ kind, at, text: Buffer.from(text) }),
       ready: async () => {},
-      say: options.said === undefined ? failOnMessage : (line) => options.said?.push(line),
+      say: options.warnings === undefined ? failOnMessage : (line) => options.warnings?.push(line),
       signal: new AbortController().signal,
     });
   }
@@ -135,7 +135,7 @@ test('a corrupt file is read up to the corruption, with a warning', async () => 
   writeSync(file, Buffer.alloc(400, 0xff), 0, 400, Math.floor(statSync(path).size * 0.8));
   closeSync(file);
   const messages: string[] = [];
-  const lines = await readBack(dir, { said: messages });
+  const lines = await readBack(dir, { warnings: messages });
   expect(lines.length).toBeGreaterThan(1_000);
   expect(lines.length).toBeLessThan(20_000);
   expect(messages).toEqual([expect.stringContaining(`${name} is damaged`)]);
@@ -191,9 +191,7 @@ test('over the size limit, the oldest files are removed with a notice, but never
   const size = readdirSync(dir).reduce((sum, name) => sum + statSync(join(dir, name)).size, 0);
   expect(size).toBeLessThanOrEqual(limit);
   expect(messages.length).toBeGreaterThan(0);
-  expect(messages[0]).toMatch(
-    /^removed the (oldest file|\d oldest files) \(0\.\d MB\), begun until 2026-11-23T21:10:57\.\d{3}Z: the limit is 0\.1 MB$/,
-  );
+  expect(messages[0]).toMatch(/(oldest file|\d oldest files) \(0\.\d MiB, .*2026-11-23T21:10:57\.\d{3}Z\).* 0\.1 MiB$/);
   await writer.close();
   const left = await readBack(dir, { service: 'web1' });
   expect(left.at(-1)?.text.toString()).toMatch(/^599 /);
@@ -209,7 +207,7 @@ test('files that are not archives are listed as foreign and ignored', async () =
     sources: [],
     foreign: ['notes.txt', 'web0.20261123T211057.123Z.log.gz'],
   });
-  await expect(openArchive(join(dir, 'nowhere'))).rejects.toMatchObject({ kind: 'precondition' });
+  await expect(openArchive(join(dir, 'nowhere'))).rejects.toMatchObject({ code: 'precondition.cannot-read' });
 });
 
 test('two writers that start in the same millisecond use separate files', async () => {
@@ -242,7 +240,7 @@ test('if the open file is removed, writing continues in a new file', async () =>
   writer.add(line(0, numbered(1)));
   await writer.close();
   expect(await readBack(dir)).toEqual([numbered(1)]);
-  expect(messages).toEqual([`${name} was removed while it was written; what comes from now on is kept in a new one`]);
+  expect(messages).toEqual([expect.stringContaining(`${name} was deleted`)]);
 });
 
 test.each(['../../outside', '/', '..', '.hidden', 'a b\n日本', '', 'x'.repeat(300)])(

@@ -93,7 +93,7 @@ test.each([
   ['2026-11-23T21:24:36.123456+02:00 x', '2026-11-23T19:24:36.123Z', 456_000, 'x'],
   ['2026-11-23T21:24:36.000000001-05:30 x', '2026-11-24T02:54:36.000Z', 1, 'x'],
   ['2026-11-23T21:24:36.123456789+00:00  x', '2026-11-23T21:24:36.123Z', 456_789, ' x'],
-])('%s', (text, iso, ns, rest) => {
+])('the timestamp in %j is parsed', (text, iso, ns, rest) => {
   expect(stampOf(text)).toEqual({ ms: Date.parse(iso), ns, text: rest });
 });
 
@@ -105,7 +105,7 @@ test.each([
   '2026-11-23T21:24:36.092794966 x',
   '2026-11-23T21:24:3a.092794966Z x',
   '2026-11-23T21:24:36.092794966+2:00 x',
-])('no stamp: %s', (text) => {
+])('%j has no valid timestamp', (text) => {
   expect(stampOf(text)).toBe(null);
 });
 

@@ -169,8 +169,8 @@ test('JSON lines are parsed to the same values as by JSON.parse', () => {
   });
   fc.assert(
     fc.property(objects, key, (object, message) => {
-      const { fields, format, message: said } = parseLogLine(JSON.stringify({ ...object, msg: message }));
-      expect({ format, said }).toEqual({ format: 'json', said: message });
+      const { fields, format, message: parsed } = parseLogLine(JSON.stringify({ ...object, msg: message }));
+      expect({ format, parsed }).toEqual({ format: 'json', parsed: message });
       const values = Object.entries(object).map(([, value]) =>
         typeof value === 'string' ? value : JSON.stringify(value),
       );
@@ -221,14 +221,14 @@ const pathologicalInputs = {
   'escaped quotes': '\\"',
   backslashes: '\\',
   sequences: '\x1b[31m',
-  'sequences broken off': '\x1b[3',
+  'truncated sequences': '\x1b[3',
   semicolons: ';',
   tabs: '\t',
   levels: 'ERROR ',
-  'words of a log': 'a: b= ',
+  'key-value pairs': 'a: b= ',
   marks: '\u0301',
   emoji: '👩🏽\u200d',
-  'halves of pairs': '\ud800',
+  'lone surrogates': '\ud800',
 };
 
 test.each(Object.entries(pathologicalInputs))('a 1 MB line of %s is processed in linear time', (_, unit) => {

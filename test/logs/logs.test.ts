@@ -181,7 +181,7 @@ test('new lines are searched as they are settled', async () => {
 
 test('the engine is not connected until services are selected', async () => {
   const all = setUp({ own: true });
-  all.logs.mark('nobody reads');
+  all.logs.mark('a marker');
   all.logs.settle();
   all.pass(10_000);
   expect(all.connections).toBe(0);

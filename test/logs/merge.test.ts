@@ -51,7 +51,7 @@ test('every line is emitted once and sorted, for any interleaving of streams and
         const left = given.map((lines, source) => ({
           source,
           lines: [...lines],
-          inlet: merge.open(source, (on) => void (on ? paused.add(source) : paused.delete(source))),
+          input: merge.open(source, (on) => void (on ? paused.add(source) : paused.delete(source))),
         }));
         while (left.length > 0) {
           const able = left.filter(({ source }) => !paused.has(source));
@@ -59,9 +59,9 @@ test('every line is emitted once and sorted, for any interleaving of streams and
           const chosen = able[(dice.next().value ?? 0) % able.length];
           if (chosen === undefined) break;
           const line = chosen.lines.shift();
-          if (line !== undefined) chosen.inlet.add(lineOf(line));
+          if (line !== undefined) chosen.input.add(lineOf(line));
           else {
-            chosen.inlet.end();
+            chosen.input.end();
             left.splice(left.indexOf(chosen), 1);
           }
           merge.flow();
@@ -84,7 +84,7 @@ test('a source that is ahead is paused, and resumed when the others catch up', (
     merge.flow();
     expect(n).toBeLessThan(100);
   }
-  expect({ asked: pauseCalls, out }).toEqual({ asked: ['pause'], out: 0 });
+  expect({ pauseCalls, out }).toEqual({ pauseCalls: ['pause'], out: 0 });
   behind.end();
   merge.flow();
   expect(pauseCalls).toEqual(['pause', 'on']);
@@ -99,9 +99,9 @@ test('backpressure stops the output without losing lines', () => {
     return wanted;
   };
   const merge = createLogMerge({ out, windowMs: 250, clock: () => 0 });
-  const inlet = merge.open(0, () => {});
-  for (const text of ['a', 'b', 'c']) inlet.add(lineOf({ source: 0, ms: 1, ns: 0, text }));
-  inlet.end();
+  const input = merge.open(0, () => {});
+  for (const text of ['a', 'b', 'c']) input.add(lineOf({ source: 0, ms: 1, ns: 0, text }));
+  input.end();
   merge.flow();
   expect(emitted).toEqual(['a']);
   wanted = true;
@@ -112,13 +112,13 @@ test('backpressure stops the output without losing lines', () => {
 test('slightly out-of-order lines from stdout and stderr of one container are sorted', () => {
   const emitted: string[] = [];
   const merge = createLogMerge({ out: (line) => emitted.push(toGiven(line).text) > 0, windowMs: 250, clock: () => 0 });
-  const inlet = merge.open(0, () => {});
-  inlet.add(lineOf({ source: 0, ms: 11, ns: 0, text: 'second' }));
+  const input = merge.open(0, () => {});
+  input.add(lineOf({ source: 0, ms: 11, ns: 0, text: 'second' }));
   merge.flow();
-  inlet.add(lineOf({ source: 0, ms: 10, ns: 999_999, text: 'first' }));
+  input.add(lineOf({ source: 0, ms: 10, ns: 999_999, text: 'first' }));
   merge.flow();
-  inlet.add(lineOf({ source: 0, ms: 12, ns: 0, text: 'of the first' }, { ms: 10, ns: 999_999 }));
-  inlet.end();
+  input.add(lineOf({ source: 0, ms: 12, ns: 0, text: 'of the first' }, { ms: 10, ns: 999_999 }));
+  input.end();
   merge.flow();
   expect(emitted).toEqual(['first', 'of the first', 'second']);
 });

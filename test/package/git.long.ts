@@ -55,13 +55,13 @@ afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 const longTimeout = { timeout: 600_000 };
 
 test.concurrent.each([
-  { way: 'npm install --global', args: ['install', '--global', '--prefix', '.', url], command: 'bin/paws-top' },
-  { way: 'npm install', args: ['install', url], command: 'node_modules/.bin/paws-top' },
+  { method: 'npm install --global', args: ['install', '--global', '--prefix', '.', url], command: 'bin/paws-top' },
+  { method: 'npm install', args: ['install', url], command: 'node_modules/.bin/paws-top' },
 ])(
-  '$way from git installs a complete package that works from another directory',
+  '$method from git installs a complete package that works from another directory',
   longTimeout,
-  async ({ way, args, command }) => {
-    const folder = join(scratch, way.replaceAll(' ', '-'));
+  async ({ method, args, command }) => {
+    const folder = join(scratch, method.replaceAll(' ', '-'));
     mkdirSync(folder);
     writeFileSync(join(folder, 'package.json'), '{}');
     await promisify(execFile)('npm', args, { cwd: folder, env });
@@ -69,7 +69,7 @@ test.concurrent.each([
     const { code, stdout, stderr } = await run('replay', 'demo', '--json');
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
     expect(JSON.parse(stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });
-    expect(await run('status', '--json', '--project', 'nobody')).toMatchObject({ code: 3, stderr: '' });
+    expect(await run('status', '--json', '--project', 'nonexistent')).toMatchObject({ code: 3, stderr: '' });
   },
 );
 

@@ -20,10 +20,10 @@ async function confirm(terminal: PtyTerminal, choice: string): Promise<string> {
   terminal.press('Enter');
   // The dialog asks again if the state has just changed, which happens because members apply a setting one by one.
   for (let shown = 0; shown < 3; shown += 1) {
-    await terminal.waitFor((screen) => ended.test(screen) || /Things have moved since/.test(screen), 60_000);
+    await terminal.waitFor((screen) => ended.test(screen) || /The stack has changed/.test(screen), 60_000);
     if (ended.test(terminal.screen())) break;
     terminal.press('Enter');
-    await terminal.waitFor((screen) => !/Things have moved since/.test(screen));
+    await terminal.waitFor((screen) => !/The stack has changed/.test(screen));
   }
   const result = /[✔✖] (?:Done|Failed) after .*/.exec(terminal.screen())?.[0] ?? '';
   terminal.press('Esc');
@@ -38,8 +38,8 @@ async function setMaxConnections(terminal: PtyTerminal, before: number, after: n
   terminal.press(`max_connections = ${after}`);
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`- +max_connections: ${before}\\s+\\+ +max_connections: ${after}\\s`));
-  expect(terminal.screen()).toMatch(/sends +PATCH \/config/);
-  expect(await confirm(terminal, 'send it')).toMatch(new RegExp(`✔ Done after .*: max_connections is ${after};`));
+  expect(terminal.screen()).toMatch(/request +PATCH \/config/);
+  expect(await confirm(terminal, 'apply')).toMatch(new RegExp(`✔ Done after .*: max_connections is ${after};`));
 }
 
 /** The new setting is pending a restart on every member. */

@@ -10,17 +10,17 @@ const noEngine = { DOCKER_HOST: 'unix:///nowhere/docker.sock' };
 const oneLine = /^[^\n]+\n$/;
 
 test.each([
-  { args: ['--wrong'], says: /--wrong.*--project/ },
-  { args: ['status', '--volumes'], says: /--volumes/ },
-  { args: ['sideways'], says: /sideways.*status/ },
-  { args: ['up', 'gigantic'], says: /gigantic.*minimal.*backend.*full/ },
-  { args: ['--interval', 'often'], says: /--interval/ },
-])('$args prints one line with the allowed values and exits 64', async ({ args, says }) => {
+  { args: ['--wrong'], mentions: /--wrong.*--project/ },
+  { args: ['status', '--volumes'], mentions: /--volumes/ },
+  { args: ['sideways'], mentions: /sideways.*status/ },
+  { args: ['up', 'gigantic'], mentions: /gigantic.*minimal.*backend.*full/ },
+  { args: ['--interval', 'often'], mentions: /--interval/ },
+])('$args prints one line with the allowed values and exits 64', async ({ args, mentions }) => {
   const { code, stdout, stderr } = await runCli(args);
   expect(code).toBe(64);
   expect(stdout).toBe('');
   expect(stderr).toMatch(oneLine);
-  expect(stderr).toMatch(says);
+  expect(stderr).toMatch(mentions);
 });
 
 test('without an engine, status exits 3 and reports the problem as text and as JSON', async () => {
@@ -41,7 +41,7 @@ test('without an engine, up exits 69', async () => {
 test('without an engine, the UI shows the error, keeps running and can be quit', async () => {
   const terminal = openTerminal({ env: noEngine });
   onTestFinished(() => terminal.close());
-  await terminal.waitFor(/trying again: no container engine answers/, 5_000);
+  await terminal.waitFor(/retrying: .*container engine at/, 5_000);
   terminal.press('q');
   expect((await terminal.exit).code).toBe(0);
   expect(terminal.leftovers()).toEqual([]);

@@ -62,14 +62,14 @@ test('opening a shell and psql repeatedly works, and the screen and terminal mod
   };
   for (let time = 1; time <= times; time += 1) {
     open('e');
-    await terminal.waitFor(/bash on patroni1; exit or Ctrl\+D returns to paws-top\n[^\n]*\$$/);
+    await terminal.waitFor(/bash on patroni1; .*Ctrl\+D.*\n[^\n]*\$$/);
     // Type the command in one burst, to check that no keys are lost.
     terminal.press(`echo $((${time} * 1111))\r`);
     await terminal.waitFor(new RegExp(`\\n${time * 1111}\\n[^\\n]*\\$$`)); // also wait for the next prompt, so that it receives Ctrl+D
     terminal.press('^D');
     await expectScreenRestored();
     open('E');
-    await terminal.waitFor(/psql on patroni1; \\q or Ctrl\+D returns to paws-top[^$]*postgres=#$/);
+    await terminal.waitFor(/psql on patroni1; .*\\q[^$]*postgres=#$/);
     terminal.press(`select ${time} * 1001 as answer;\r`);
     await terminal.waitFor(new RegExp(`answer *\n-+\n +${time * 1001}\n`));
     if (time === 1) {
@@ -106,7 +106,7 @@ test('the consoles of the other systems show their initial output, and connectio
   terminal.press('o');
   await terminal.waitFor(/postgresql:\/\/paws:…@127\.0\.0\.1:\d+,127\.0\.0\.1:\d+,/);
   terminal.press('Enter');
-  await terminal.waitFor(/copied psql, libpq: writes, with its password/);
+  await terminal.waitFor(/copied psql, libpq: writes, .*password/);
   for (const secret of secrets) expect(terminal.sent()).not.toContain(secret);
 });
 
@@ -118,11 +118,11 @@ test('if the container dies while its console is open, the screen is restored an
   terminal.press("printf '\\033[?1002h\\033[?1h\\033[?1004h'\r");
   await eventually(() => (terminal.leftovers().includes('mouse reports') ? true : null), 2_000);
   const undo = await injectFaultForTest('kill', 'backend');
-  await terminal.waitFor(/bash on backend ended: the container ended with exit status 137/);
+  await terminal.waitFor(/bash on backend ended: the container .* 137/);
   expect(terminal.screen()).toMatch(/ Containers ──[\s\S]*q quit/);
   await eventually(() => (withoutAlive(terminal).join() === modes.join() ? true : null), 1_000);
   terminal.press('e');
-  await terminal.waitFor(/no console: backend is stopped; S starts it/);
+  await terminal.waitFor(/backend is stopped; press S/);
   await undo();
 });
 

@@ -14,7 +14,7 @@ async function openDrillMenuAt(id: string): Promise<PtyTerminal> {
   onTestFinished(() => terminal.close());
   await terminal.waitFor(/● OK/, 15_000);
   terminal.press('!');
-  await terminal.waitFor(/Break something ── \d+ drills/);
+  await terminal.waitFor(/Failure drills ── \d+ drills/);
   terminal.press('/');
   terminal.press(id);
   await terminal.waitFor(new RegExp(`── ${id} ─`));
@@ -29,14 +29,14 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   const terminal = await openDrillMenuAt('redis-failover');
   terminal.press('Enter');
   await terminal.waitFor(new RegExp(`Type ${master} and press Enter`));
-  expect(terminal.screen()).toMatch(/Predicted: Redis takes writes again after/);
+  expect(terminal.screen()).toMatch(/Predicted Redis downtime/);
   // The stack's own backend is health-checked without being configured.
-  await terminal.waitFor(/Asked ten times a second meanwhile: http:\S+\/health/);
+  await terminal.waitFor(/Health-checks http:\S+\/health/);
 
   // Typing the wrong name does not start the drill.
   terminal.press('redis9');
   terminal.press('Enter');
-  await terminal.waitFor(new RegExp(`that is not ${master}; nothing was started`));
+  await terminal.waitFor(new RegExp(`does not match "${master}"`));
   for (let letter = 0; letter < 'redis9'.length; letter++) terminal.press('Backspace');
   terminal.press(master);
   terminal.press('Enter');
@@ -44,7 +44,7 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
   await terminal.waitFor(/Drill ── redis-failover/);
   await terminal.waitFor(/ · recovering · \d+\.\d s since the fault/, 30_000);
   await terminal.waitFor(/█│/); // the strip of write outcomes, with the fault marker
-  expect(terminal.screen()).toMatch(/Redis .* acked .* a column is 250 ms/);
+  expect(terminal.screen()).toMatch(/Redis .* acked .* 250 ms per column/);
 
   // Closing the drill screen does not stop the drill, and the header keeps showing it.
   terminal.press('Esc');
@@ -54,17 +54,17 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
 
   await terminal.waitFor(/ PASSED · /, 60_000);
   const resultScreen = terminal.screen();
-  expect(resultScreen).toMatch(/App +● http:\S+\/health (went on answering|answered again)/);
-  expect(resultScreen).toMatch(/two members took writes side by side for \d+(\.\d)? s/);
-  expect(resultScreen).toMatch(/\d+ of \d+ acknowledged writes lost \(asynchronous/);
-  expect(resultScreen).toMatch(new RegExp(`${master} led before, redis\\d after`));
+  expect(resultScreen).toMatch(/App +● http:\S+\/health (stayed available|recovered)/);
+  expect(resultScreen).toMatch(/split brain: .* for \d+(\.\d)? s/);
+  expect(resultScreen).toMatch(/\(RPO\): \d+ of \d+ acknowledged writes \(asynchronous/);
+  expect(resultScreen).toMatch(new RegExp(`leader: ${master} → redis\\d`));
 
   terminal.press('Esc');
-  await terminal.waitFor(/Break something/);
+  await terminal.waitFor(/Failure drills/);
   terminal.press('Esc');
   // Wait before pressing q. Directly after Esc it would be read as Alt+Q.
   await terminal.waitFor(
-    (screen) => /● OK/.test(screen) && !/Break something|drill redis-failover ● passed/.test(screen),
+    (screen) => /● OK/.test(screen) && !/Failure drills|drill redis-failover ● passed/.test(screen),
     15_000,
   );
   terminal.press('q');
@@ -73,7 +73,7 @@ test('runs redis-failover by keyboard, from the menu to the verdict and back to 
 
   const { reports } = await readHistory(process.env, 'paws', 'redis-failover', 1);
   const report = reports[0];
-  if (report === undefined) throw new Error('no report was kept');
+  if (report === undefined) throw new Error('no report was saved');
   expect(Date.now() - Date.parse(report.endedAt)).toBeLessThan(60_000);
   const { writes, twoPrimariesMs, lostWrites, outageMs, leaderAfter } = resultOf(report, 'redis');
   process.stdout.write(

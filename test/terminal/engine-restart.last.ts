@@ -87,7 +87,7 @@ test('the UI reports an engine restart, keeps running and recovers, and a log re
 
   const ok = await terminal.waitFor(/\bOK\b/, 100_000);
   process.stdout.write(
-    `engine: said after ${Math.round(reportedAt - stopped)} ms, true after ${Math.round(reconnectedAt - returned)}, ok after ${Math.round(ok - returned)}\n`,
+    `engine: reported after ${Math.round(reportedAt - stopped)} ms, reconnected after ${Math.round(reconnectedAt - returned)}, ok after ${Math.round(ok - returned)}\n`,
   );
   expectWithinMs(ok - returned, 60_000);
 

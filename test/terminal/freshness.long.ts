@@ -22,7 +22,7 @@ async function recordViews() {
   const monitor = createMonitor({
     connect: () => connectEngine({ host: null, env: process.env }),
     survey: (engine, details) => survey(engine, details, { project }),
-    openProbe: async (...question) => openProbe(...question),
+    openProbe: async (...args) => openProbe(...args),
     intervalMs,
     deadlineMs: 1_000,
     now: Date.now,

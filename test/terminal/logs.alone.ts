@@ -43,7 +43,7 @@ test('a log of 2,000 lines per second can be followed, searched, paused and save
   // Every thousandth line is an error.
   terminal.press('/');
   terminal.press('ERROR');
-  await terminal.waitFor(/\/ERROR [1-9]\d* hits?/);
+  await terminal.waitFor(/\/ERROR [1-9]\d* match/);
   terminal.press('Enter');
   terminal.press('F');
   await terminal.waitFor((screen) => {

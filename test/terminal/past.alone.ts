@@ -34,12 +34,12 @@ test('keys step back and forward through history, changes are refused in the pas
   await terminal.waitFor((screen) => momentOf(screen) === first - 1);
   expect(terminal.screen()).toMatch(/● OK/);
   terminal.press('x');
-  await terminal.waitFor(/this is \d\d:\d\d:\d\d: Esc returns to now, then press it again/);
+  await terminal.waitFor(/not available while viewing \d\d:\d\d:\d\d/);
 
   terminal.press('Esc');
   await terminal.waitFor((screen) => momentOf(screen) === null && /● OK/.test(screen));
   terminal.press('R');
-  await terminal.waitFor(/recorded to /);
+  await terminal.waitFor(/recording saved to /);
   const [project = ''] = await readdir(join(state, 'paws-top'));
   const folder = join(state, 'paws-top', project, 'recordings');
   const [name = '', ...others] = await readdir(folder);

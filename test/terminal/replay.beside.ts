@@ -17,13 +17,13 @@ test('replay demo starts immediately without an engine, and keys jump between in
   const shown = await terminal.waitFor(/● OK[\s\S]*REPLAY demo [\s\S]*patroni\d ★/);
   process.stdout.write(`  on screen after ${Math.round(shown - begun)} ms\n`);
   terminal.press(']');
-  await terminal.waitFor(/stopped[\s\S]*patroni\d \(leader\) is stopped/);
+  await terminal.waitFor(/paused[\s\S]*patroni\d \(leader\) is stopped/);
   terminal.press('p');
   await terminal.waitFor(/REPLAY demo +1x/);
   terminal.press('!');
-  await terminal.waitFor(/PASSED · kill of patroni\d[\s\S]*0 of \d+ acknowledged writes lost/);
+  await terminal.waitFor(/PASSED · kill of patroni\d[\s\S]*\(RPO\): 0 of \d+ /);
   terminal.press('H');
-  await terminal.waitFor(/this is a recording: nothing can be changed/);
+  await terminal.waitFor(/cannot change the stack/);
   terminal.press('!');
   await terminal.waitFor(/REPLAY demo[\s\S]*Containers ──/);
   terminal.press('q');
@@ -47,7 +47,7 @@ test('without a terminal or with --json, replay prints a single report for the g
 
 test('up without an engine offers to play the demo recording', async () => {
   const terminal = open(['up']);
-  await terminal.waitFor(/Show a recorded failover instead\? \[Y\/n\]/);
+  await terminal.waitFor(/failover instead\? \[Y\/n\]/);
   terminal.press('Enter');
   await terminal.waitFor(/REPLAY demo/);
   terminal.press('q');

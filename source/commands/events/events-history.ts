@@ -56,10 +56,12 @@ function findResponsibleDrill(reports: readonly DrillReport[], label: string, at
   return found ?? null;
 }
 
-/** Describes an injected fault: `patroni1 killed`, `partition of redis2`. */
+/** Describes an injected fault as the live timeline does: `patroni1 killed`, `fault injected into redis2: partition`. */
 export const injectedFaultText = ({ fault, target }: Pick<DrillReport, 'fault' | 'target'>): string =>
   sanitizeLine(
-    faultParticiples[fault] === undefined ? `${fault} of ${target}` : `${target} ${faultParticiples[fault]}`,
+    faultParticiples[fault] === undefined
+      ? `fault injected into ${target}: ${fault}`
+      : `${target} ${faultParticiples[fault]}`,
   );
 
 const byDrill = (id: string): string => `drill ${sanitizeLine(id)}`;
@@ -77,7 +79,7 @@ function pastDrillEvents(report: DrillReport, containers: readonly EventInput[])
   );
   const outcome = { ...drillOutcomeEvent(report), by };
   if (Number.isNaN(faultAt) || isCovered) return [outcome];
-  const text = sanitizeLine(`fault injected into ${target}: ${fault}`);
+  const text = injectedFaultText(report);
   return [{ ...common, at: faultAt, level: 'warning', code: 'drill.fault-injected', text }, outcome];
 }
 

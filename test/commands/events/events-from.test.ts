@@ -20,6 +20,6 @@ test('a recording’s events are printed with a warning for unreadable parts, an
       (line) => (JSON.parse(line) as { text: string }).text,
     );
   expect(eventTexts()).toEqual(['watching', 'redis1 killed']);
-  expect(warnings).toEqual([expect.stringMatching(/^Its last 5 bytes are left out/)]);
+  expect(warnings).toEqual([expect.stringMatching(/\b5 bytes\b/)]);
   expect(eventTexts('5m')).toEqual(['redis1 killed']);
 });

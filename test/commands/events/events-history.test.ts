@@ -23,11 +23,18 @@ const engineEvent = (name: string, action: string, at: number, rest: Partial<Eng
   ...rest,
 });
 
-const pastEvents = (memory: Partial<EventHistorySources>): [number, string, string | null][] =>
+const reconstruct = (sources: Partial<EventHistorySources>) =>
   reconstructPastEvents(
-    { snapshot: healthySnapshot(), engine: [], boxes: [], reports: [], faults: [], aheadMs: 0, ...memory },
+    { snapshot: healthySnapshot(), engine: [], boxes: [], reports: [], faults: [], aheadMs: 0, ...sources },
     range,
-  ).map(({ at, text, by = null }) => [(at - now) / 1_000, text, by]);
+  );
+/** Summarizes each event as its time in seconds from now, its code and subject, and its cause. */
+const pastEvents = (sources: Partial<EventHistorySources>): [number, string, string | null][] =>
+  reconstruct(sources).map(({ at, code, subject, by = null }) => [
+    (at - now) / 1_000,
+    `${code} ${subject ?? ''}`.trim(),
+    by,
+  ]);
 
 const drill = (rest: Partial<DrillReport>): DrillReport => ({
   ...patroniLeaderKill,
@@ -53,7 +60,7 @@ const inspectedContainer = (
   return { container: { ...container, ...times }, ...(endedBefore === undefined ? {} : { endedBefore }) };
 };
 
-test('engine events are worded as on the timeline, sorted by time, and limited to this stack and time range', () => {
+test('engine events have the codes of the timeline, sorted by time, and limited to this stack and time range', () => {
   const other = { project: 'shop', containerId: 'x' };
   expect(
     pastEvents({
@@ -73,13 +80,13 @@ test('engine events are worded as on the timeline, sorted by time, and limited t
       ],
     }),
   ).toEqual([
-    [-20, 'redis1 killed (exit 137)', null],
-    [-10, 'redis2 started', null],
-    [-9, 'redis3 paused', null],
-    [-8, 'redis3 resumed', null],
-    [-7, 'redis3 unhealthy', null],
-    [-6, 'redis3 ran out of memory', null],
-    [-4, 'gone removed', null],
+    [-20, 'container.killed redis1', null],
+    [-10, 'container.started redis2', null],
+    [-9, 'container.paused redis3', null],
+    [-8, 'container.resumed redis3', null],
+    [-7, 'container.unhealthy redis3', null],
+    [-6, 'container.out-of-memory redis3', null],
+    [-4, 'container.removed gone', null],
   ]);
 });
 
@@ -96,8 +103,8 @@ test('a new container joining its network is not reported, however slow the engi
       ],
     }),
   ).toEqual([
-    [-17, 'redis1 started', null],
-    [-10, 'redis1 taken off its network', null],
+    [-17, 'container.started redis1', null],
+    [-10, 'container.network-disconnected redis1', null],
   ]);
 });
 
@@ -113,9 +120,9 @@ test('network events are reported for a partition, but not when a container exit
       ],
     }),
   ).toEqual([
-    [-10, 'redis1 stopped (exit 0)', null],
-    [-10, 'redis2 taken off its network', null],
-    [-5, 'redis2 is on its network again', null],
+    [-10, 'container.stopped redis1', null],
+    [-10, 'container.network-disconnected redis2', null],
+    [-5, 'container.network-connected redis2', null],
   ]);
 });
 
@@ -130,9 +137,9 @@ test('beyond the engine’s event log, a container’s last exit and start are u
       ],
     }),
   ).toEqual([
-    [-30, 'redis1 ended', null],
-    [-20, 'redis2 failed (exit 1)', null],
-    [-10.0005, 'redis1 started', null],
+    [-30, 'container.exited redis1', null],
+    [-20, 'container.failed redis2', null],
+    [-10.0005, 'container.started redis1', null],
   ]);
 });
 
@@ -151,22 +158,31 @@ test('Patroni’s history is taken from the member with the longest one', () => 
   });
   const snapshot = { ...healthy, patroni: patroni ?? null } as Snapshot;
   expect(pastEvents({ snapshot })).toEqual([
-    [-120, 'patroni1 leads · TL 6→7 (before 2026)', null],
-    [-60, 'patroni2 leads · TL 7→8', null],
+    [-120, 'patroni.leader-changed patroni1', null],
+    [-60, 'patroni.leader-changed patroni2', null],
+  ]);
+  expect(reconstruct({ snapshot }).map(({ text }) => text)).toEqual([
+    expect.stringMatching(/6→7 \(before 2026\)$/),
+    expect.stringMatching(/7→8$/),
   ]);
 });
 
 test('a drill’s fault and result are reported, and container events are attributed to the drill', () => {
   const by = 'drill patroni-leader-kill';
-  const ended = [-30, 'drill patroni-leader-kill passed: All went well.', by];
-  expect(pastEvents({ reports: [drill({})] })).toEqual([[-60, 'patroni1 killed', by], ended]);
+  const ended = [-30, 'drill.passed', by];
+  expect(pastEvents({ reports: [drill({})] })).toEqual([[-60, 'drill.fault-injected patroni1', by], ended]);
   expect(
     pastEvents({
       reports: [drill({})],
       boxes: [inspectedContainer('patroni1', { startedAt: now - 40_000 }, now - 59_900)],
       engine: [engineEvent('paws-patroni1-1', 'health_status: healthy', now - 35_000)],
     }),
-  ).toEqual([[-59.9, 'patroni1 killed', by], [-40, 'patroni1 started', by], [-35, 'patroni1 healthy', null], ended]);
+  ).toEqual([
+    [-59.9, 'container.killed patroni1', by],
+    [-40, 'container.started patroni1', by],
+    [-35, 'container.healthy patroni1', null],
+    ended,
+  ]);
 });
 
 test('a slow stop is reported once, as is a kill without an exit event', () => {
@@ -178,12 +194,12 @@ test('a slow stop is reported once, as is a kill without an exit event', () => {
   const [stop, kill] = [of('stop'), of('kill')];
   const died = engineEvent('paws-patroni1-1', 'die', now - 58_400, { attributes: { exitCode: '0' } });
   expect(pastEvents({ ...stop, engine: [died, ...stop.engine] }).slice(0, -1)).toEqual([
-    [-58.4, 'patroni1 stopped (exit 0)', by],
-    [-35, 'patroni1 started', by],
+    [-58.4, 'container.stopped patroni1', by],
+    [-35, 'container.started patroni1', by],
   ]);
   expect(pastEvents(kill).slice(0, -1)).toEqual([
-    [-60, 'patroni1 killed', by],
-    [-35, 'patroni1 started', by],
+    [-60, 'drill.fault-injected patroni1', by],
+    [-35, 'container.started patroni1', by],
   ]);
 });
 
@@ -193,7 +209,7 @@ test('events from an engine whose clock is 90 s ahead are converted to the local
   const engine = [engineEvent('paws-patroni1-1', 'die', now - 60_000 + aheadMs, { attributes })];
   expect(pastEvents({ engine, reports: [drill({})], aheadMs })[0]).toEqual([
     -60,
-    'patroni1 killed (exit 137)',
+    'container.killed patroni1',
     'drill patroni-leader-kill',
   ]);
 });
@@ -212,11 +228,26 @@ test('a drill that was not run and a fault that is not undone yet are both repor
     owner: { pid: 1, startedAt: '' },
   };
   expect(
-    pastEvents({ reports: [drill({ verdict: 'not-run', injectedAt: null, why: 'Nobody leads.' })], faults: [fault] }),
+    pastEvents({
+      reports: [drill({ verdict: 'not-run', injectedAt: null, why: 'There is no leader.' })],
+      faults: [fault],
+    }),
   ).toEqual([
-    [-30, 'drill patroni-leader-kill was not run: Nobody leads.', 'drill patroni-leader-kill'],
-    [-5, 'pause: redis1, not undone yet', 'drill redis-master-pause'],
+    [-30, 'drill.not-run', 'drill patroni-leader-kill'],
+    [-5, 'drill.fault-unhealed', 'drill redis-master-pause'],
   ]);
+});
+
+test('past events name their container, exit code, fault and drill result', () => {
+  const events = reconstruct({
+    engine: [engineEvent('paws-redis1-1', 'die', now - 20_000, { attributes: { exitCode: '137' } })],
+    boxes: [
+      inspectedContainer('redis2', { state: 'exited', startedAt: null, finishedAt: now - 15_000, exitCode: 1 }),
+      inspectedContainer('redis3', { startedAt: now - 5_000 }, now - 10_000),
+    ],
+    reports: [drill({}), drill({ fault: 'partition', target: 'etcd1', verdict: 'failed', why: 'No quorum.' })],
+  });
+  expect(events.map(({ text }) => text)).toMatchSnapshot();
 });
 
 test('a drill’s measurements become an incident with the events of that period', () => {

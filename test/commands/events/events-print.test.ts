@@ -17,6 +17,7 @@ const eventInput = (at: number, text: string, rest: Partial<EventInput> = {}): E
   source: 'docker',
   subject: text.split(' ')[0] ?? null,
   level: 'warning',
+  code: `container.${text.split(' ')[1]}`,
   text,
   ...rest,
 });
@@ -31,7 +32,7 @@ function createTestMonitor() {
       return { topology: { stack: 'paws', profile: null, containers, members: [] }, access: [] };
     },
     openProbe: () => {
-      throw new Error('nobody is asked');
+      throw new Error('no member should be probed');
     },
     intervalMs: 100,
     deadlineMs: 90,
@@ -45,7 +46,7 @@ function run(readBacklog: (until: number) => Promise<Backlog>, stdout = new Pass
   const { engine, monitor } = createTestMonitor();
   const interrupted = new AbortController();
   const output = openPipeOutput(stdout);
-  const said: unknown[] = [];
+  const errors: unknown[] = [];
   let text = '';
   stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text += chunk;
@@ -56,14 +57,14 @@ function run(readBacklog: (until: number) => Promise<Backlog>, stdout = new Pass
     format: eventsJson,
     output,
     ended: AbortSignal.any([interrupted.signal, output.closed]),
-    say: (error) => said.push(error),
+    say: (error) => errors.push(error),
   });
   const lines = () =>
     text
       .split('\n')
       .filter((line) => line !== '')
       .map((line) => JSON.parse(line) as Record<string, unknown>);
-  return { engine, monitor, interrupted, stdout, said, done, lines, text: () => text };
+  return { engine, monitor, interrupted, stdout, errors, done, lines, text: () => text };
 }
 
 const pause = (engine: ReturnType<typeof fakeEngine>, name: string, at: number): void => {
@@ -80,12 +81,12 @@ test('past events come first and are marked, then live events, each once and on 
   const at = Date.now();
   pause(engine, 'web1', at);
   await expect.poll(() => lines().map((line) => line.text)).toContain('web1 paused');
-  const texts = lines().map(({ text, past, id }) => [text, past, id]);
-  expect(texts.slice(0, 4)).toEqual([
-    ['web2 killed (exit 137)', true, -2],
-    ['web2 started', true, -1],
-    ['watching paws: ok, 2 containers', undefined, 1],
-    ['web1 paused', undefined, 2],
+  const summaries = lines().map(({ code, subject, past, id }) => [code, subject, past, id]);
+  expect(summaries.slice(0, 4)).toEqual([
+    ['container.killed', 'web2', true, -2],
+    ['container.started', 'web2', true, -1],
+    ['monitor.started', null, undefined, 1],
+    ['container.paused', 'web1', undefined, 2],
   ]);
   expect(lines().find((line) => line.text === 'web1 paused')).toMatchObject({
     schema: 1,
@@ -93,29 +94,30 @@ test('past events come first and are marked, then live events, each once and on 
     seenAt: expect.stringMatching(/^\d{4}-.*Z$/),
     source: 'docker',
     by: null,
+    code: 'container.paused',
     subject: 'web1',
     level: 'warning',
   });
   expect(text().endsWith('\n')).toBe(true);
-  const asked = performance.now();
+  const interruptedAt = performance.now();
   interrupted.abort();
   await done;
-  expectWithinMs(performance.now() - asked, 500);
+  expectWithinMs(performance.now() - interruptedAt, 500);
 });
 
 test('an event that happens while the past is loading is printed once, whether or not the past includes it', async () => {
   const read = Promise.withResolvers<void>();
-  const asked = Promise.withResolvers<number>();
+  const requested = Promise.withResolvers<number>();
   const { engine, monitor, done, lines, interrupted } = run(async (until) => {
-    asked.resolve(until);
+    requested.resolve(until);
     await read.promise;
     return { told: [eventInput(until - 2, 'web1 paused'), eventInput(until - 5_000, 'web2 started')], reports: [] };
   });
-  const until = await asked.promise;
+  const until = await requested.promise;
   pause(engine, 'web1', until - 2);
   pause(engine, 'web2', until + 50);
-  const seen = () => monitor.store.get()?.events.map(({ text }) => text);
-  await expect.poll(() => seen()).toEqual(expect.arrayContaining(['web1 paused', 'web2 paused']));
+  const timeline = () => monitor.store.get()?.events.map(({ text }) => text);
+  await expect.poll(() => timeline()).toEqual(expect.arrayContaining(['web1 paused', 'web2 paused']));
   expect(lines()).toEqual([]);
   read.resolve();
   const texts = () => lines().map(({ text, past }) => `${past === true ? 'past ' : ''}${text}`);
@@ -129,9 +131,9 @@ test('an event that happens while the past is loading is printed once, whether o
 
 test('a failure to load past events is reported, and live events are still printed', async () => {
   const failure = new Error('busy');
-  const { engine, done, lines, interrupted, said } = run(() => Promise.reject(failure));
+  const { engine, done, lines, interrupted, errors } = run(() => Promise.reject(failure));
   await expect.poll(() => lines()).toHaveLength(1);
-  expect(said).toEqual([failure]);
+  expect(errors).toEqual([failure]);
   pause(engine, 'web1', Date.now());
   await expect.poll(() => lines().map((line) => line.text)).toContain('web1 paused');
   interrupted.abort();
@@ -208,7 +210,7 @@ test('an incident is printed after the events up to its end, and a date line mar
   const events = [
     eventOf({ id: -3, at: noon, text: 'patroni1 killed (exit 137)', level: 'bad', by: 'drill patroni-leader-kill' }),
     eventOf({ id: -2, at: noon + 31_000, text: 'patroni1 healthy', level: 'good' }),
-    eventOf({ id: -1, at: noon + 31_002.5, source: 'paws-top', text: 'all well' }),
+    eventOf({ id: -1, at: noon + 31_002.5, source: 'paws-top', text: 'all healthy' }),
   ];
   const lines = formatTimelineLines(
     events,
@@ -220,17 +222,17 @@ test('an incident is printed after the events up to its end, and a date line mar
     '12:00:00.000 ✖ docker   patroni1 killed (exit 137) · drill patroni-leader-kill',
     '12:00:31.000 ● docker   patroni1 healthy',
     expect.stringMatching(/^12:00:31\.001 ■ incident patroni1 killed by drill patroni-leader-kill → 20\.6 s .*31 s$/),
-    '12:00:31.002 · paws-top all well',
+    '12:00:31.002 · paws-top all healthy',
     '',
   ]);
 });
 
 test('the member that reported an event is shown with "via", not as its cause', () => {
-  const said = { at: noon, source: 'etcd', by: 'etcd2', subject: 'patroni1' } as const;
+  const reported = { at: noon, source: 'etcd', by: 'etcd2', subject: 'patroni1' } as const;
   const text = eventsText({ color: false }, noon);
-  const gone = eventOf({ ...said, text: 'leader key gone: patroni1 no longer leads' });
-  expect(text.event(gone)).toMatch(/leader key gone: patroni1 no longer leads · via etcd2\n$/);
-  expect(text.event(eventOf({ ...said, text: 'etcd2 is raft leader' }))).toMatch(/ etcd2 is raft leader\n$/);
+  const gone = eventOf({ ...reported, text: 'patroni1 lost the leader key' });
+  expect(text.event(gone)).toMatch(/patroni1 lost the leader key · via etcd2\n$/);
+  expect(text.event(eventOf({ ...reported, text: 'etcd2 is raft leader' }))).toMatch(/ etcd2 is raft leader\n$/);
 });
 
 test('an incident is printed as text once it closes, and as JSON when it opens and when it closes', () => {

@@ -8,13 +8,14 @@ import { expectWithinMs } from '../../helpers/within.ts';
 
 beforeAll(ensureStack, 600_000);
 
-type Line = Readonly<Record<'at' | 'text' | 'source' | 'subject' | 'past' | 'incident', unknown>>;
+type Line = Readonly<Record<'at' | 'code' | 'source' | 'subject' | 'past' | 'incident', unknown>>;
 const parse = (text: string): Line[] =>
   text
     .split('\n')
     .slice(0, -1) // drop the last line, which is incomplete until its newline arrives
     .map((line) => JSON.parse(line) as Line);
-const about = (lines: readonly Line[], text: string) => lines.filter((line) => line.text === text);
+const sentinelEvents = (lines: readonly Line[], code: string) =>
+  lines.filter((line) => line.code === code && line.subject === 'sentinel3');
 
 /** Returns the engine's timestamps of the container's pause and unpause events, epoch ms. */
 async function engineTimes(id: string, since: number): Promise<Record<string, number>> {
@@ -44,17 +45,17 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
   child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text += chunk;
   });
-  const waitForEvent = (wanted: string) =>
-    eventually(() => expect(parse(text).map((line) => line.text)).toContainEqual(wanted), 5_000);
-  await eventually(() => expect(text).toContain('"watching '), 15_000);
+  const waitForEvent = (code: string) =>
+    eventually(() => expect(sentinelEvents(parse(text), code)).not.toEqual([]), 5_000);
+  await eventually(() => expect(text).toContain('"code":"monitor.started"'), 15_000);
   const sentinel = await containerOf('sentinel3');
   await sentinel.pause();
   try {
-    await waitForEvent('sentinel3 paused');
+    await waitForEvent('container.paused');
   } finally {
     await sentinel.unpause();
   }
-  await waitForEvent('sentinel3 resumed');
+  await waitForEvent('container.resumed');
 
   const interruptedAt = performance.now();
   child.kill('SIGINT');
@@ -66,11 +67,11 @@ test('pausing a Sentinel is reported live with the engine’s timestamp, and onc
   expect(after.code).toBe(0);
   const live = parse(text).filter((line) => line.past !== true);
   for (const lines of [live, parse(after.stdout)]) {
-    for (const [action, words] of [
-      ['pause', 'paused'],
-      ['unpause', 'resumed'],
+    for (const [action, code] of [
+      ['pause', 'container.paused'],
+      ['unpause', 'container.resumed'],
     ] as const) {
-      const matching = about(lines, `sentinel3 ${words}`).filter(({ at }) => Date.parse(String(at)) >= began);
+      const matching = sentinelEvents(lines, code).filter(({ at }) => Date.parse(String(at)) >= began);
       expect(matching).toHaveLength(1);
       expect(Math.abs(Date.parse(String(matching[0]?.at)) - (engine[action] ?? 0))).toBeLessThan(150);
     }
@@ -88,5 +89,5 @@ test('piping into head exits 0, and a missing engine exits 69', async () => {
   expect(cut.stdout.split('\n')).toHaveLength(2);
   const lost = await runCli(['events', '--host', 'unix:///nowhere.sock']);
   expect(lost).toMatchObject({ code: 69, stdout: '' });
-  expect(lost.stderr).toMatch(/paws-top: no container engine answers at [^\n]+\n$/);
+  expect(lost.stderr).toMatch(/paws-top: [^\n]*unix:\/\/\/nowhere\.sock[^\n]*\n$/);
 }, 20_000);

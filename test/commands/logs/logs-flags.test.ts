@@ -47,21 +47,21 @@ test('a value may begin with a dash', () => {
 });
 
 test.each([
-  [['--since', 'yesterday'], /--since takes 10m, 2h, 1h30m, 21:10 or an ISO time, not "yesterday"/],
-  [['--since', '25:00'], /--since takes/],
-  [['--level', 'loud'], /--level takes one of debug, info, notice, warning, error, fatal/],
-  [['--tail', '-3'], /--tail takes a number of lines, or all/],
-  [['--archive-size', 'big'], /--archive-size takes a size such as 64M or 1G/],
-  [['--context', '1.5'], /--context takes a whole number from 0 to 1000/],
-  [['--log-lines', '5000'], /unknown flag --log-lines; allowed here: .*--grep/],
-  [['--archive', '/tmp/a', '--grep', 'x'], /--archive keeps all lines and prints none; leave out --grep/],
-  [['--grep'], /--grep needs a value/],
-  [['--grep', 'x', '--context'], /--context needs a value/],
-  [['--context', '2'], /--context takes lines around what --grep finds/],
-  [['--since', '10m', '--since=5m'], /--since is given twice/],
-  [['--from='], /--from takes a directory/],
-])('%j is rejected with a usage error', (argv, message) => {
+  [['--since', 'yesterday'], 'invalid-value', /--since "yesterday".*1h30m.*21:10/],
+  [['--since', '25:00'], 'invalid-value', /--since "25:00"/],
+  [['--level', 'loud'], 'invalid-value', /--level .*debug, info, notice, warning, error, fatal/],
+  [['--tail', '-3'], 'invalid-value', /--tail .*"all"/],
+  [['--archive-size', 'big'], 'invalid-value', /--archive-size .*64M/],
+  [['--context', '1.5'], 'invalid-value', /--context .* 0 to 1000/],
+  [['--log-lines', '5000'], 'unknown-flag', /--log-lines.*--grep/],
+  [['--archive', '/tmp/a', '--grep', 'x'], 'conflicting-flags', /--grep .*--archive/],
+  [['--grep'], 'missing-value', /--grep/],
+  [['--grep', 'x', '--context'], 'missing-value', /--context/],
+  [['--context', '2'], 'missing-flag', /--context .*--grep/],
+  [['--since', '10m', '--since=5m'], 'duplicate-flag', /--since/],
+  [['--from='], 'missing-value', /--from .*directory/],
+])('%j is rejected with a usage error', (argv, code, values) => {
   expect(() => flags(...argv)).toThrow(
-    expect.objectContaining({ kind: 'usage', message: expect.stringMatching(message) }),
+    expect.objectContaining({ code: `usage.${code}`, message: expect.stringMatching(values) }),
   );
 });

@@ -24,14 +24,14 @@ const secondsOf = (moment: string | undefined) => (moment === undefined ? null :
 
 /** A fake engine that stores logs and streams new lines to followers. */
 function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, refused: readonly string[] = []) {
-  const said = new Map(Object.entries(services).map(([service, lines]) => [service, [...lines]]));
+  const stored = new Map(Object.entries(services).map(([service, lines]) => [service, [...lines]]));
   const open: { id: string; stream: PassThrough }[] = [];
-  const asked: (LogRange & { readonly id: string })[] = [];
+  const requests: (LogRange & { readonly id: string })[] = [];
   const logsOf: Engine['logs'] = async (id, range, signal) => {
-    asked.push({ ...range, id });
-    if (refused.includes(id)) throw new StackError('rejected', 'its driver keeps nothing');
+    requests.push({ ...range, id });
+    if (refused.includes(id)) throw new StackError('rejected', 'unsupported log driver');
     const [since, until] = [secondsOf(range.since), secondsOf(range.until)];
-    const lines = (said.get(id) ?? []).slice(range.tail === undefined ? 0 : -range.tail || Number.POSITIVE_INFINITY);
+    const lines = (stored.get(id) ?? []).slice(range.tail === undefined ? 0 : -range.tail || Number.POSITIVE_INFINITY);
     const wanted = lines.filter(
       (line) => (since === null || timeOf(line) >= since) && (until === null || timeOf(line) <= until),
     );
@@ -49,10 +49,10 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
   );
   return {
     connect: engine.connect,
-    asked,
+    requests,
     /** Appends a line to a service's log and sends it to its followers. */
-    say(service: string, line: FakeLogLine) {
-      said.get(service)?.push(line);
+    append(service: string, line: FakeLogLine) {
+      stored.get(service)?.push(line);
       for (const { id, stream } of open) if (id === service && !stream.destroyed) stream.write(bytes(line));
     },
     following: () => open.filter(({ stream }) => !stream.destroyed).length,
@@ -62,7 +62,7 @@ function engineWith(services: Readonly<Record<string, readonly FakeLogLine[]>>, 
 function run(connect: () => Promise<Engine>, flags: Partial<Flags> = {}, services: readonly string[] = []) {
   const stdout = new PassThrough();
   const interrupted = new AbortController();
-  const text = { out: '', said: [] as string[] };
+  const text = { out: '', notices: [] as string[] };
   stdout.setEncoding('utf8').on('data', (chunk: string) => {
     text.out += chunk;
   });
@@ -72,7 +72,7 @@ function run(connect: () => Promise<Engine>, flags: Partial<Flags> = {}, service
     connect,
     stdout,
     color: false,
-    say: (line) => text.said.push(line),
+    say: (line) => text.notices.push(line),
     interrupted: interrupted.signal,
   });
   return { code, text, interrupted, stdout };
@@ -86,7 +86,7 @@ const two = {
   web: [
     [2_000, 'ERROR: it failed', 'err'],
     [2_001, '    at line 3', 'err'],
-    [4_000, 'INFO: on it goes'],
+    [4_000, 'INFO: still running'],
   ],
 } as const satisfies Record<string, FakeLogLine[]>;
 
@@ -99,7 +99,7 @@ test('the lines of all services are sorted by time and prefixed with the service
       'web    | ERROR: it failed',
       'web    |     at line 3',
       'redis1 | 1:M 23 Nov 2026 21:00:03.000 * fine',
-      'web    | INFO: on it goes',
+      'web    | INFO: still running',
       '',
     ].join('\n'),
   );
@@ -124,7 +124,7 @@ test('--context adds the lines of the same service around each match', async () 
   expect(text.out.split('\n')).toEqual(['']); // a capital letter makes the search case-sensitive
   const lower = run(engineWith(two).connect, { grep: 'at line', context: 1 });
   expect(await lower.code).toBe(0);
-  expect(lower.text.out).toBe('web    | ERROR: it failed\nweb    |     at line 3\nweb    | INFO: on it goes\n');
+  expect(lower.text.out).toBe('web    | ERROR: it failed\nweb    |     at line 3\nweb    | INFO: still running\n');
 });
 
 test('--json prints one object per line, with the parsed message and fields', async () => {
@@ -147,10 +147,10 @@ test('--json prints one object per line, with the parsed message and fields', as
 test('only the named services are printed, and an unknown one is rejected with the valid names', async () => {
   const { code, text } = run(engineWith(two).connect, { tail: 1 }, ['web']);
   expect(await code).toBe(0);
-  expect(text.out).toBe('web | INFO: on it goes\n');
+  expect(text.out).toBe('web | INFO: still running\n');
   await expect(run(engineWith(two).connect, {}, ['weeb']).code).rejects.toMatchObject({
-    kind: 'usage',
-    message: 'no service "weeb"; there are redis1, web',
+    code: 'usage.unknown-service',
+    message: expect.stringMatching(/"weeb".*redis1, web$/),
   });
 });
 
@@ -170,7 +170,7 @@ test('past lines are followed by live lines without gaps or duplicates, until in
   const engine = engineWith({ web: past });
   const { code, text, interrupted } = run(engine.connect, { follow: true });
   await expect.poll(() => engine.following()).toBe(1);
-  for (let number = 300; number < 320; number++) engine.say('web', [Date.now() - hour, `${number}`]);
+  for (let number = 300; number < 320; number++) engine.append('web', [Date.now() - hour, `${number}`]);
   const all = Array.from({ length: 320 }, (_, index) => `web | ${index}\n`).join('');
   await expect.poll(() => text.out).toBe(all);
   interrupted.abort();
@@ -181,9 +181,9 @@ test('past lines are followed by live lines without gaps or duplicates, until in
 test('an unreadable log does not block the others, which are printed in full before the command fails', async () => {
   const lines = Array.from({ length: 20_000 }, (_, index): FakeLogLine => [index, `${index}`]);
   const { code, text } = run(engineWith({ mute: [], web: lines }, ['mute']).connect);
-  await expect(code).rejects.toMatchObject({ kind: 'rejected', message: 'not all logs could be read' });
+  await expect(code).rejects.toMatchObject({ code: 'rejected.logs-incomplete' });
   expect(text.out).toBe(lines.map(([, line]) => `web  | ${line}\n`).join(''));
-  expect(text.said).toEqual(["the log of mute can't be read: its driver keeps nothing"]);
+  expect(text.notices).toEqual([expect.stringMatching(/mute: unsupported log driver$/)]);
 });
 
 test('an unreadable log is reported once while the others are followed', async () => {
@@ -191,12 +191,12 @@ test('an unreadable log is reported once while the others are followed', async (
   const { code, text, interrupted } = run(engine.connect, { follow: true });
   await expect.poll(() => engine.following()).toBe(1);
   const began = performance.now();
-  engine.say('web', [Date.now() - hour, 'new']);
+  engine.append('web', [Date.now() - hour, 'new']);
   await expect.poll(() => text.out).toBe('web  | past\nweb  | new\n');
   expectWithinMs(performance.now() - began, 2_500); // shorter than the wait for a silent source
   interrupted.abort();
   expect(await code).toBe(130);
-  expect(text.said).toEqual(["the log of mute can't be read: its driver keeps nothing"]);
+  expect(text.notices).toEqual([expect.stringMatching(/mute: unsupported log driver$/)]);
 });
 
 test('a full disk on the output is reported as an error', async () => {
@@ -215,19 +215,19 @@ test('a full disk on the output is reported as an error', async () => {
     say: () => {},
     interrupted: new AbortController().signal,
   });
-  await expect(code).rejects.toMatchObject({ kind: 'precondition', message: 'the output cannot be written' });
+  await expect(code).rejects.toMatchObject({ code: 'precondition.cannot-write', cause: { code: 'ENOSPC' } });
 });
 
 test('a service whose past lines arrive late is awaited before newer lines of others are printed', async () => {
   const began = Date.now() - hour;
-  const past: Record<string, { said: FakeLogLine; afterMs: number }> = {
-    busy: { said: [began - 1_000, 'newer'], afterMs: 0 },
-    slow: { said: [began - 2_000, 'older'], afterMs: 400 },
+  const past: Record<string, { line: FakeLogLine; afterMs: number }> = {
+    busy: { line: [began - 1_000, 'newer'], afterMs: 0 },
+    slow: { line: [began - 2_000, 'older'], afterMs: 400 },
   };
   const late: Engine['logs'] = async (id, _range, signal) => {
     const stream = new PassThrough();
-    const { said, afterMs } = past[id] ?? expect.fail(id);
-    setTimeout(() => stream.write(bytes(said)), afterMs);
+    const { line, afterMs } = past[id] ?? expect.fail(id);
+    setTimeout(() => stream.write(bytes(line)), afterMs);
     signal.addEventListener('abort', () => stream.destroy());
     return { stream, framed: true, stampsParts: false };
   };
@@ -287,14 +287,14 @@ test('a stalled reader applies backpressure instead of filling memory, and Ctrl+
 
 test('a regular expression with catastrophic backtracking ends the command with a timeout error', async () => {
   const { code } = run(engineWith({ web: [[1, `${'a'.repeat(60)}!`]] }).connect, { grep: '(a+)+$' });
-  await expect(code).rejects.toMatchObject({ kind: 'timeout', message: expect.stringContaining('(a+)+$ takes') });
+  await expect(code).rejects.toMatchObject({ code: 'timeout.slow-regex', message: expect.stringContaining('(a+)+$') });
 });
 
 test('an archive resumes where it ended and reads back the same as the engine’s logs', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const services = { redis1: [...two.redis1] as FakeLogLine[], web: [...two.web] as FakeLogLine[] };
-  const said: string[] = [];
+  const notices: string[] = [];
   const archive = async () =>
     archiveLogs({
       flags: { ...defaultFlags, project: 'paws', follow: false, archive: dir },
@@ -302,11 +302,11 @@ test('an archive resumes where it ended and reads back the same as the engine’
       connect: engineWith(services).connect,
       stdout: new PassThrough(),
       color: false,
-      say: (line) => said.push(line),
+      say: (line) => notices.push(line),
       interrupted: new AbortController().signal,
     });
   expect(await archive()).toBe(0);
-  expect(said).toEqual([`archiving all services (2) into ${dir}, 1 GB at most`]);
+  expect(notices).toEqual([expect.stringMatching(`\\(2\\) .*${dir} .*\\b1 GiB`)]);
   // Add a line with the same timestamp as the last one, and one that arrived out of sequence.
   services.web.push([4_000, 'INFO: at the same moment'], [3_999, 'INFO: late', 'err'], [9_000, 'INFO: later']);
   expect(await archive()).toBe(0);
@@ -316,7 +316,7 @@ test('an archive resumes where it ended and reads back the same as the engine’
   expect([await engine.code, await archived.code]).toEqual([0, 0]);
   expect(archived.text.out.split('\n')).toHaveLength(9);
   expect(archived.text.out).toBe(engine.text.out);
-  expect(archived.text.said).toEqual([]);
+  expect(archived.text.notices).toEqual([]);
 });
 
 test('a resumed archive requests each service’s logs only from that service’s last archived line', async () => {
@@ -340,9 +340,9 @@ test('a resumed archive requests each service’s logs only from that service’
       interrupted: new AbortController().signal,
     });
   expect(await archive()).toBe(0);
-  engine.asked.length = 0;
+  engine.requests.length = 0;
   expect(await archive()).toBe(0);
-  const since = Object.fromEntries(engine.asked.map(({ id, since }) => [id, Number(since) - hour / 1_000]));
+  const since = Object.fromEntries(engine.requests.map(({ id, since }) => [id, Number(since) - hour / 1_000]));
   expect(since).toEqual({ quiet: -1, busy: 59 });
 });
 
@@ -350,8 +350,8 @@ test('a directory without an archive is reported as an error', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'paws-top-logs-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   await expect(run(expect.fail, { from: dir }, ['web']).code).rejects.toMatchObject({
-    kind: 'precondition',
-    message: `no logs are archived in ${dir}`,
+    code: 'precondition.empty-archive',
+    message: expect.stringContaining(dir),
   });
 });
 
@@ -367,7 +367,10 @@ test.each(['/dev/null/archive', import.meta.filename])(
       say: () => {},
       interrupted: new AbortController().signal,
     });
-    await expect(code).rejects.toMatchObject({ kind: 'precondition', message: `${dir} cannot be written` });
+    await expect(code).rejects.toMatchObject({
+      code: 'precondition.cannot-write',
+      message: expect.stringContaining(dir),
+    });
   },
 );
 

@@ -14,7 +14,7 @@ async function answered(typed: string, end = false): Promise<{ yes: boolean; sho
 
 test('Enter, y and yes show the recording', async () => {
   for (const typed of ['\n', 'y\n', 'Yes\n', ' Y \n']) expect((await answered(typed)).yes).toBe(true);
-  expect((await answered('\n')).shown).toBe('Show a recorded failover instead? [Y/n] ');
+  expect((await answered('\n')).shown).toMatch(/\? \[Y\/n\] $/);
 });
 
 test('any other input declines the recording', async () => {

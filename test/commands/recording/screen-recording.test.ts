@@ -25,13 +25,13 @@ function recordingOf(project = 'paws') {
   const env = { XDG_STATE_HOME: home };
   const recording = createScreenRecording({ env, store, project: () => project, version: '1.0.0', now: () => now });
   onTestFinished(() => recording.stop());
-  const told: (string | null)[] = [];
-  recording.subscribe((problem) => told.push(problem));
-  return { recording, store, told, folder: join(home, 'paws-top', project, 'recordings') };
+  const notifications: (string | null)[] = [];
+  recording.subscribe((problem) => notifications.push(problem));
+  return { recording, store, notifications, folder: join(home, 'paws-top', project, 'recordings') };
 }
 
 test('each recording gets its own file, named by its start time and readable only by its owner', async () => {
-  const { recording, store, told, folder } = recordingOf();
+  const { recording, store, notifications, folder } = recordingOf();
   const path = await recording.start();
   expect(path).toMatch(/recordings\/2026-01-15T\d\d-\d\d-11\.paws$/);
   expect(await recording.start()).toBe(path);
@@ -44,7 +44,7 @@ test('each recording gets its own file, named by its start time and readable onl
   expect(readdirSync(folder)).toHaveLength(1);
   expect(statSync(path).size).toBeGreaterThanOrEqual(state?.bytes ?? 0);
   expect(statSync(path).mode & 0o077).toBe(0);
-  expect(told).toEqual([null, null]);
+  expect(notifications).toEqual([null, null]);
 });
 
 test('recordings started within the same second get separate files', async () => {
@@ -57,10 +57,10 @@ test('recordings started within the same second get separate files', async () =>
 });
 
 test('deleting the file stops the recording with a message, and the next recording starts afresh', async () => {
-  const { recording, told } = recordingOf();
+  const { recording, notifications } = recordingOf();
   const path = await recording.start();
   unlinkSync(path);
-  await expect.poll(() => told.at(-1), { timeout: 4_000 }).toMatch(/not recorded any more/);
+  await expect.poll(() => notifications.at(-1), { timeout: 4_000 }).toContain(path);
   expect(recording.state()).toBeNull();
   await recording.start();
   expect(existsSync(path)).toBe(true);
@@ -90,5 +90,8 @@ test('an unwritable folder is reported as an error', async () => {
   // Put a file in place of the folder, because permissions would not stop root.
   writeFileSync(folder, '');
   chmodSync(folder, 0o600);
-  await expect(recording.start()).rejects.toThrow(/nothing can be recorded in/);
+  await expect(recording.start()).rejects.toMatchObject({
+    code: 'precondition.cannot-write',
+    message: expect.stringContaining(folder),
+  });
 });

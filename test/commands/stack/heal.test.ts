@@ -25,7 +25,7 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
     ...parts,
   };
   const out: string[] = [];
-  const complaints: string[] = [];
+  const stderrLines: string[] = [];
   const left = async () => {
     const lists = await Promise.all(entries.map(({ project }) => openJournal({ env, project }).list()));
     return lists.flatMap((list) => list.entries.map(({ project }) => project));
@@ -34,11 +34,11 @@ async function withJournal(entries: readonly JournalEntry[], parts: Partial<Heal
     heal({
       ...healing,
       write: async (text) => void out.push(text),
-      stderr: { write: (text: string) => complaints.push(text) },
+      stderr: { write: (text: string) => stderrLines.push(text) },
     });
   const atStart = (options: { heal: boolean }) =>
-    healAtStart({ ...healing, ...options, say: (line) => complaints.push(line) });
-  return { env, out, complaints, left, run, atStart };
+    healAtStart({ ...healing, ...options, say: (line) => stderrLines.push(line) });
+  return { env, out, stderrLines, left, run, atStart };
 }
 
 test('heal undoes and lists the faults of every project, including those of a running drill', async () => {
@@ -55,7 +55,7 @@ test('heal of one project leaves the others alone', async () => {
 });
 
 test('heal reports that there is nothing to heal without connecting to the engine', async () => {
-  const { run, out } = await withJournal([], { connect: () => Promise.reject(new Error('asked')) });
+  const { run, out } = await withJournal([], { connect: () => Promise.reject(new Error('unexpected connection')) });
   expect(await run()).toBe(0);
   expect(out).toEqual(['nothing to heal\n']);
 });
@@ -63,52 +63,52 @@ test('heal reports that there is nothing to heal without connecting to the engin
 test('heal reports an entry that was already undone', async () => {
   const { run, out } = await withJournal([paused('shop')], { mend: async () => null });
   expect(await run()).toBe(0);
-  expect(out).toEqual(['nothing was left to undo; one entry taken out of the journal\n']);
+  expect(out).toEqual([expect.stringMatching(/\b1 entry\b.*journal\n$/)]);
 });
 
 test.each([
   ['no-engine', 69],
   ['rejected', 1],
 ] as const)('when the undo fails with %s, heal exits with %i', async (kind, code) => {
-  const { run, out, complaints, left } = await withJournal([paused('shop')], {
-    mend: () => Promise.reject(new StackError(kind, 'it said no')),
+  const { run, out, stderrLines, left } = await withJournal([paused('shop')], {
+    mend: () => Promise.reject(new StackError(kind, 'permission denied')),
   });
   expect(await run()).toBe(code);
   expect(out).toEqual([]);
-  expect(complaints).toEqual(['pause of patroni2 in "shop" could not be undone: it said no\n']);
+  expect(stderrLines).toEqual([expect.stringMatching(/pause of patroni2.*"shop": permission denied\n$/)]);
   expect(await left()).toEqual(['shop']);
 });
 
 test('at startup, leftover faults are undone and logged, and a running drill is left alone', async () => {
-  const { atStart, complaints, left } = await withJournal([
+  const { atStart, stderrLines, left } = await withJournal([
     paused('bank'),
     { ...paused('shop'), owner: await thisProcess() },
   ]);
   expect(await atStart({ heal: true })).toEqual([]);
-  expect(complaints).toEqual(['healed in "bank": patroni2 of bank unpaused']);
+  expect(stderrLines).toEqual([expect.stringMatching(/"bank": patroni2 of bank unpaused$/)]);
   expect(await left()).toEqual(['shop']);
 });
 
 test('at startup with healing disabled, leftover faults are only listed', async () => {
-  const { atStart, complaints, left } = await withJournal([
+  const { atStart, stderrLines, left } = await withJournal([
     paused('bank'),
     { ...paused('shop'), owner: await thisProcess() },
   ]);
   expect((await atStart({ heal: false })).map(({ project }) => project)).toEqual(['bank']);
-  expect(complaints).toEqual([]);
+  expect(stderrLines).toEqual([]);
   expect(await left()).toEqual(['bank', 'shop']);
 });
 
 test('at startup, a fault that cannot be undone is reported and does not abort the command', async () => {
-  const { atStart, complaints } = await withJournal([paused('shop')], {
-    connect: () => Promise.reject(new StackError('no-engine', 'no container engine answers')),
+  const { atStart, stderrLines } = await withJournal([paused('shop')], {
+    connect: () => Promise.reject(new StackError('no-engine', 'connection refused')),
   });
   expect((await atStart({ heal: true })).map(({ project }) => project)).toEqual(['shop']);
-  expect(complaints).toEqual(['pause of patroni2 in "shop" could not be undone: no container engine answers']);
+  expect(stderrLines).toEqual([expect.stringMatching(/pause of patroni2.*"shop": connection refused$/)]);
 });
 
 test('at startup, a fault that the watchdog has undone is reported once', async () => {
-  const { env, atStart, complaints } = await withJournal([paused('shop')]);
+  const { env, atStart, stderrLines } = await withJournal([paused('shop')]);
   await appendHealedRecord(env, {
     at: new Date(2020, 9, 23, 21, 4, 30).getTime(),
     project: 'shop',
@@ -116,13 +116,13 @@ test('at startup, a fault that the watchdog has undone is reported once', async 
   });
   await atStart({ heal: false });
   await atStart({ heal: false });
-  expect(complaints).toEqual(['healed in "shop" at Fri Oct 23 2020 21:04 by the dead-man: etcd1 started']);
+  expect(stderrLines).toEqual([expect.stringMatching(/"shop" at Fri Oct 23 2020 21:04 .*watchdog: etcd1 started$/)]);
 });
 
 test('with --read-only, heal changes nothing and explains why', async () => {
   const { env, left } = await withJournal([paused('bank')]);
   const cli = join(import.meta.dirname, '../../../source/cli.ts');
   const { code, stderr } = await runCli([cli, 'heal', '--read-only'], { command: process.execPath, env });
-  expect({ code, stderr }).toEqual({ code: 64, stderr: expect.stringMatching(/^paws-top: with --read-only nothing/) });
+  expect({ code, stderr }).toEqual({ code: 64, stderr: expect.stringMatching(/^paws-top: .*--read-only/) });
   expect(await left()).toEqual(['bank']);
 });

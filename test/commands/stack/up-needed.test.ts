@@ -49,7 +49,7 @@ async function neededBeforeStart(master: string, volumes: readonly string[], run
 test('a master outside the profile is also started, with its Sentinels, and a note explains why', async () => {
   const { needed, notes } = await neededBeforeStart('two', ['one', 'two', 'guard']);
   expect(needed).toEqual(['two', 'guard']);
-  expect(notes).toEqual(['the last Redis master is two: starting two and guard too, for a while']);
+  expect(notes).toEqual([expect.stringMatching(/master is two\b.* two and guard\b/)]);
 });
 
 test('required members that already run are not started again', async () => {

@@ -23,7 +23,7 @@ services:
   web: { image: nginx, profiles: [large] }
 `;
 const parsed = parseComposeFile(yaml, {});
-if (parsed === null) throw new Error('the test’s own compose file is none');
+if (parsed === null) throw new Error('invalid compose file in the test');
 const file = parsed;
 
 let folder: string;
@@ -88,7 +88,7 @@ const base = ({ engine, run }: FakeDocker) => ({
   connect: engine.connect,
   run,
   openMeans: async (): Promise<never> => {
-    throw new StackError('precondition', 'nobody can be moved here');
+    throw new StackError('precondition', 'no failover candidate');
   },
 });
 const upWith = (fake: FakeDocker, change: Partial<UpOptions> = {}) =>
@@ -109,7 +109,7 @@ test('up reports the containers that it recreates', async () => {
     'docker compose --profile small --dry-run create': ' DRY-RUN MODE -  Container theirs-db-1  Recreate\n',
   });
   expect(await upWith(fake)).toBe(0);
-  expect(stderr).toContain('db is made anew: the compose file or the image has changed\n');
+  expect(stderr).toContain('recreating db:');
   expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
 });
 
@@ -117,7 +117,7 @@ test('paused members are resumed before Compose runs, and this is reported', asy
   const fake = fakeDocker([member('db', { state: 'paused' })], [member('db')]);
   expect(await upWith(fake)).toBe(0);
   expect(fake.changed()[0]).toBe('docker unpause id-db');
-  expect(stderr).toContain('resuming db');
+  expect(stderr).toMatch(/resuming .*: db\n/);
 });
 
 test('members outside the profile are removed one at a time once the others are healthy, and their volumes are kept', async () => {
@@ -134,22 +134,22 @@ test('members outside the profile are removed one at a time once the others are 
 test('an unhealthy member does not block its own removal, and readiness is checked after it is gone', async () => {
   const fake = fakeDocker([member('db'), member('db2', { health: 'unhealthy' })]);
   const existing = async () => (await (await fake.engine.connect()).list()).map(({ container }) => container.service);
-  const judged: unknown[] = [];
+  const servicesAtCheck: unknown[] = [];
   const ready = async () => {
-    judged.push(await existing());
+    servicesAtCheck.push(await existing());
     return { done: true, lines: [] };
   };
   expect(await upWith(fake, { ready })).toBe(0);
-  expect(judged).toEqual([['db']]);
+  expect(servicesAtCheck).toEqual([['db']]);
 });
 
 const labelled = (service: string, system: string, state: State = {}) => {
   const { labels, ...rest } = member(service, state);
   return { ...rest, labels: { ...labels, 'paws-top.system': system } };
 };
-/** Fake action dependencies for a stack that needs no switchover. `asked` records the projects they were opened for. */
+/** Fake action dependencies for a stack that needs no switchover. `openedProjects` records the projects they were opened for. */
 function noSwitchoverDependencies(fake: FakeDocker) {
-  const asked: string[] = [];
+  const openedProjects: string[] = [];
   const seen = {
     report: {
       patroni: null,
@@ -163,7 +163,7 @@ function noSwitchoverDependencies(fake: FakeDocker) {
     snapshot: { stack: 'theirs', containers: [{ name: 'theirs-db-1', service: 'db', state: 'running' }] },
   } as unknown as StackState;
   const openMeans = async (project: string) => {
-    asked.push(project);
+    openedProjects.push(project);
     const engine = await fake.engine.connect();
     const composeFile = join(folder, 'compose.yaml');
     const { env } = base(fake);
@@ -189,14 +189,14 @@ function noSwitchoverDependencies(fake: FakeDocker) {
     };
     return { means, close: () => {} };
   };
-  return { asked, openMeans };
+  return { openedProjects, openMeans };
 }
 
 test('removing members that could be leaders runs as a profile change', async () => {
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
-  const { asked, openMeans } = noSwitchoverDependencies(fake);
+  const { openedProjects, openMeans } = noSwitchoverDependencies(fake);
   expect(await upWith(fake, { openMeans })).toBe(0);
-  expect(asked).toEqual(['theirs']);
+  expect(openedProjects).toEqual(['theirs']);
   expect(fake.changed().slice(1)).toEqual(['docker stop theirs-db2-1', 'docker rm theirs-db2-1']);
 });
 
@@ -204,7 +204,7 @@ test('if the switchover fails, no member is removed and the reason is reported',
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')]);
   expect(await upWith(fake)).toBe(1);
   expect(fake.changed()).toEqual(['docker compose --profile small up --detach']);
-  expect(stderr).toContain('nobody can be moved here');
+  expect(stderr).toContain('no failover candidate');
 });
 
 test('a stopped member is removed without a switchover', async () => {
@@ -217,9 +217,9 @@ test('down moves leadership to the members that every profile has, and stops the
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni'), member('web')], [], {
     'docker ps': 'id',
   });
-  const { asked, openMeans } = noSwitchoverDependencies(fake);
+  const { openedProjects, openMeans } = noSwitchoverDependencies(fake);
   expect(await downWith(fake, { openMeans })).toBe(0);
-  expect(asked).toEqual(['theirs']);
+  expect(openedProjects).toEqual(['theirs']);
   expect(fake.changed().slice(0, 2)).toEqual([
     'docker stop id-db2 id-web',
     'docker compose --profile small --profile large down --remove-orphans',
@@ -229,16 +229,16 @@ test('down moves leadership to the members that every profile has, and stops the
 test('down continues if the switchover fails, and explains the consequence', async () => {
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
   expect(await downWith(fake)).toBe(0);
-  expect(stderr).toMatch(/not moved \(nobody can be moved here\); .* will start others too/);
+  expect(stderr).toMatch(/\(no failover candidate\); `up` .* extra members/);
   expect(fake.changed()[0]).toMatch(/ down --remove-orphans$/);
 });
 
 test('down does no switchover with --volumes or for the smallest profile', async () => {
   const fake = fakeDocker([labelled('db', 'patroni'), labelled('db2', 'patroni')], [], { 'docker ps': 'id' });
-  const { asked, openMeans } = noSwitchoverDependencies(fake);
+  const { openedProjects, openMeans } = noSwitchoverDependencies(fake);
   await downWith(fake, { openMeans, volumes: true });
   await downWith(fakeDocker([labelled('db', 'patroni')], [], { 'docker ps': 'id' }), { openMeans });
-  expect(asked).toEqual([]);
+  expect(openedProjects).toEqual([]);
 });
 
 test('up exits with 1 if the stack is unhealthy after members were removed', async () => {
@@ -252,7 +252,7 @@ test('up exits with 1 if the stack is unhealthy after members were removed', asy
 test('an unknown profile is a usage error before anything is done', async () => {
   const fake = fakeDocker([]);
   await expect(upWith(fake, { profile: 'huge' })).rejects.toMatchObject({
-    kind: 'usage',
+    code: 'usage.unknown-profile',
     message: expect.stringContaining('small, large'),
   });
   expect(fake.engine.calls.connect).toBe(0);
@@ -261,7 +261,7 @@ test('an unknown profile is a usage error before anything is done', async () => 
 test('a Compose failure exits with 1 and shows the Compose error', async () => {
   const fake = fakeDocker([], [], { 'docker compose --profile small up': 1 });
   expect(await upWith(fake)).toBe(1);
-  expect(stderr).toContain('starting the containers failed: it went wrong');
+  expect(stderr).toMatch(/containers.*: it went wrong/);
 });
 
 test('a stack that is not healthy in time exits with 1 and shows the last log lines of the unhealthy containers', async () => {
@@ -287,7 +287,7 @@ test('Ctrl+C interrupts up immediately while it is waiting', async () => {
     return { done: false, lines: [] };
   };
   expect(await upWith(fake, { ready, signal: controller.signal })).toBe(130);
-  expect(stderr).toContain('`paws-top up` goes on from here');
+  expect(stderr).toMatch(/interrupted.*`paws-top up`/);
 });
 
 test('Ctrl+C interrupts down immediately while it is waiting', async () => {
@@ -299,7 +299,7 @@ test('Ctrl+C interrupts down immediately while it is waiting', async () => {
     return new Promise(() => {});
   };
   expect(await downWith(fake, { run, signal: controller.signal })).toBe(130);
-  expect(stderr).toContain('`paws-top down` goes on from here');
+  expect(stderr).toMatch(/interrupted.*`paws-top down`/);
 });
 
 test('down runs compose down with all profiles enabled', async () => {
@@ -323,14 +323,14 @@ test('if Compose fails, down removes resources by their labels', async () => {
     'docker network rm n',
     'docker volume rm v',
   ]);
-  expect(stderr).toContain('removed 2 containers, 1 networks, 1 volumes');
+  expect(stderr).toContain('2 containers, 1 network, 1 volume ');
 });
 
 test('down with no containers reports that and succeeds', async () => {
   const fake = fakeDocker([], [], { 'docker volume ls': 'v' });
   expect(await downWith(fake)).toBe(0);
   expect(fake.changed()).toEqual([]);
-  expect(stderr).toBe('nothing of "theirs" is there; 1 volumes stay\n');
+  expect(stderr).toMatch(/^nothing .*"theirs"; kept 1 volume\n$/);
 });
 
 test('the secrets file is deleted only together with the volumes', async () => {
@@ -350,13 +350,13 @@ test('the secrets file is deleted only together with the volumes', async () => {
 
 test('each service state has a short label and a tone', () => {
   const [service] = servicesOf(file, 'small');
-  if (service === undefined) throw new Error('the profile has a service');
-  const seen = (state?: State) => serviceRowOf(service, state === undefined ? [] : [member('db', state)]);
-  expect(seen()).toMatchObject({ state: 'missing', tone: 'bad' });
-  expect(seen({ state: 'exited', exitCode: 137 })).toMatchObject({ state: 'exited (137)', tone: 'bad' });
-  expect(seen({ state: 'restarting' })).toMatchObject({ state: 'restarting', tone: 'busy' });
-  expect(seen({ health: 'none' })).toMatchObject({ state: 'running', tone: 'good' });
-  expect(seen({ health: 'starting' })).toMatchObject({ state: 'starting', tone: 'busy' });
+  if (service === undefined) throw new Error('the profile has no service');
+  const rowOf = (state?: State) => serviceRowOf(service, state === undefined ? [] : [member('db', state)]);
+  expect(rowOf()).toMatchObject({ state: 'missing', tone: 'bad' });
+  expect(rowOf({ state: 'exited', exitCode: 137 })).toMatchObject({ state: 'exited (137)', tone: 'bad' });
+  expect(rowOf({ state: 'restarting' })).toMatchObject({ state: 'restarting', tone: 'busy' });
+  expect(rowOf({ health: 'none' })).toMatchObject({ state: 'running', tone: 'good' });
+  expect(rowOf({ health: 'starting' })).toMatchObject({ state: 'starting', tone: 'busy' });
 });
 
 test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', () => {
@@ -366,7 +366,7 @@ test('Sentinels are removed before Redis, Redis before Patroni, and etcd last', 
     ...member(name),
     labels: { 'paws-top.system': name.replace('9', '') },
   }));
-  if (stack === null) throw new Error('the test’s own compose file is none');
+  if (stack === null) throw new Error('invalid compose file in the test');
   const order = findLeavingContainers({ name: 'theirs', file: stack }, [], containers).map(({ service }) => service);
   expect(order).toEqual(['app9', 'sentinel9', 'redis9', 'patroni9', 'etcd9']);
 });
@@ -393,9 +393,9 @@ test('health is polled until all containers are healthy', async () => {
   const engine = fakeEngine([member('db', { health: 'starting' })]);
   const connected = await engine.connect();
   const waiting = awaiting(async () => {
-    const seen = await connected.list();
+    const listed = await connected.list();
     if (engine.calls.list === 2) engine.put(member('db'));
-    return seen;
+    return listed;
   });
   expect(await waiting).toBe(true);
   expect(engine.calls.list).toBe(3);

@@ -10,18 +10,8 @@ const text = (options: Partial<Parameters<typeof formatStatusReport>[1]>, ...mod
 
 test('renders a healthy stack in 80 columns', async () => {
   const lines = (await text({})).split('\n');
-  expect(lines.slice(0, 7)).toEqual([
-    'OK  paws · full · 13 containers',
-    '  can lose  etcd 1 · patroni 1 · redis 2 · sentinel 1',
-    '',
-    'etcd  ok · quorum 3/3, 2 needed · leader etcd2 · term 4',
-    '  MEMBER   ROLE        RAFT  LAG    DB  RTT',
-    '  etcd1    follower  18 204    0  2.1M  1ms',
-    '  etcd2 ★  leader    18 204    0  2.1M  2ms',
-  ]);
-  expect(lines).toContain('patroni  ok · leader patroni2 · writable · TL 7 · sync on');
-  expect(lines).toContain('sentinel  ok · 3/3 agree · quorum 2 · majority 2');
-  expect(lines).toContain('containers  13/13 running');
+  const headings = lines.slice(7).filter((line) => /^\S/.test(line));
+  expect([...lines.slice(0, 7), ...headings].join('\n')).toMatchSnapshot();
 });
 
 test('problems are described at the top and in the row of their member', async () => {
@@ -85,7 +75,5 @@ test('smaller stacks show only the systems that they have', async () => {
     redis: null,
     sentinel: null,
   });
-  expect(await formatStatusReport(report(nothing), { color: false, width: 80 })).toBe(
-    'UNKNOWN  paws · 0 containers\n  unknown   nothing to watch: no container of a known system was found',
-  );
+  expect(await formatStatusReport(report(nothing), { color: false, width: 80 })).toMatchSnapshot();
 });

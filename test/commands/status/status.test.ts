@@ -10,9 +10,9 @@ function monitorWith(connect: Parameters<typeof createMonitor>[0]['connect']): S
   return createMonitor({
     connect,
     survey: async () => {
-      throw new Error('nothing is looked at in these tests');
+      throw new Error('these tests discover no members');
     },
-    openProbe: () => Promise.reject(new Error('nobody is asked in these tests')),
+    openProbe: () => Promise.reject(new Error('these tests probe no members')),
     intervalMs: 20,
     deadlineMs: 20,
     now: Date.now,
@@ -28,7 +28,7 @@ test('an engine that accepts the connection but never responds gives unknown aft
   expect(await status({ ...options, monitor, waitMs: 20, write })).toBe(3);
   expect(JSON.parse(text)).toMatchObject({
     schema: 1,
-    verdict: { level: 'unknown', reasons: [{ text: expect.stringContaining('has not answered within 0.02 s') }] },
+    verdict: { level: 'unknown', reasons: [{ code: 'engine.unavailable', text: expect.stringContaining('0.02 s') }] },
     engine: { state: 'reconnecting' },
   });
 });

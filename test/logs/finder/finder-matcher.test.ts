@@ -24,7 +24,10 @@ test('the matcher returns a result for every text across consecutive batches', a
 
 test('an invalid regular expression is rejected with a one-line message', () => {
   expect(() => createRegexMatcher('(')).toThrowError(
-    expect.objectContaining({ kind: 'usage', message: 'not a regular expression (unterminated group)' }),
+    expect.objectContaining({
+      code: 'usage.invalid-regex',
+      message: expect.stringMatching(/^.*\(unterminated group\)$/),
+    }),
   );
 });
 
@@ -32,8 +35,8 @@ test('a line that times out fails only its own batch', async () => {
   const matcher = createRegexMatcher('(a+)+$');
   try {
     await expect(matcher.test(['x', bomb])).rejects.toMatchObject({
-      kind: 'timeout',
-      message: '(a+)+$ takes too long on a line',
+      code: 'timeout.slow-regex',
+      message: expect.stringContaining('(a+)+$'),
     });
     expect(await matcher.test(['aa', 'b'])).toEqual([true, false]);
   } finally {

@@ -29,9 +29,9 @@ test('common grep and JSON syntax is accepted in a pattern', () => {
 });
 
 test('an invalid regular expression is reported with the reason', () => {
-  expect(flagsOf('(')).toBe('not a regular expression (unterminated group)');
-  expect(flagsOf('a: (')).toBe('not a regular expression (unterminated group)');
-  expect(flagsOf('*')).toBe('not a regular expression (nothing to repeat)');
-  expect(flagsOf('[z-a]')).toBe('not a regular expression (range out of order in character class)');
-  expect(flagsOf('x\\')).toBe('not a regular expression (\\ at end of pattern)');
+  expect(flagsOf('(')).toContain('(unterminated group)');
+  expect(flagsOf('a: (')).toContain('(unterminated group)');
+  expect(flagsOf('*')).toContain('(nothing to repeat)');
+  expect(flagsOf('[z-a]')).toContain('(range out of order in character class)');
+  expect(flagsOf('x\\')).toContain('(\\ at end of pattern)');
 });

@@ -15,7 +15,7 @@ test('a worker that runs out of memory is replaced without crashing the process'
         return { kind: 'texts', texts };
       });
     expect(await ask(['x'])).toEqual({ kind: 'verdicts', verdicts: Uint8Array.of(2) });
-    expect(await ask(many)).toEqual({ kind: 'failed', failure: 'cannot' });
+    expect(await ask(many)).toEqual({ kind: 'failed', failure: 'too-complex' });
     expect(await ask(['a'])).toEqual({ kind: 'verdicts', verdicts: Uint8Array.of(1) });
     expect(fresh).toEqual([true, false, true]);
   } finally {

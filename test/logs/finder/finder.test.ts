@@ -1,6 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
 import { createLogBuffer } from '../../../source/logs/buffer.ts';
 import { createLogFinder } from '../../../source/logs/finder/finder.ts';
+import { searchFailureMessages } from '../../../source/logs/finder/finder-jobs.ts';
 import type { LogBuffer, LogFinder, SharedLines } from '../../../source/logs/types.ts';
 import { expectWithinMs } from '../../helpers/within.ts';
 
@@ -179,7 +180,7 @@ test('an invalid regular expression is reported immediately and matches nothing'
     tested: 0,
     total: 2,
     caughtUp: false,
-    trouble: 'not a regular expression (unterminated group)',
+    trouble: expect.stringContaining('unterminated group'),
   });
   finder.test(add(buffer, 'a( again'));
   expect(finder.marks('a(b')).toEqual([]);
@@ -203,7 +204,7 @@ test('a catastrophically slow expression times out without blocking the event lo
   finder.search('(a+)+$');
   await done(finder);
   clearInterval(ticking);
-  expect(finder.state).toMatchObject({ trouble: 'takes too long on a line', hits: 0, tested: 0 });
+  expect(finder.state).toMatchObject({ trouble: searchFailureMessages.slow, hits: 0, tested: 0 });
   expect(found(buffer, finder)).toEqual([]);
   expectWithinMs(performance.now() - begun, 3_000);
   expect(longest).toBeLessThan(500);
@@ -234,7 +235,7 @@ test('an expression too large to compile is reported as needing too much memory'
   const { finder } = bufferOf(10, 'abc');
   finder.search('a'.repeat(2_000_000));
   await done(finder);
-  expect(finder.state?.trouble).toBe('needs too much memory');
+  expect(finder.state?.trouble).toBe(searchFailureMessages['too-complex']);
   finder.search('b');
   await done(finder);
   expect(finder.state?.hits).toBe(1);
@@ -269,7 +270,7 @@ test('a timeout while highlighting a text is reported like a timeout on a line',
   expect(finder.state?.trouble).toBeNull();
   expect(finder.marks(`${'a'.repeat(40)}b`)).toBeNull();
   await until(finder, () => finder.state?.trouble !== null);
-  expect(finder.state?.trouble).toBe('takes too long on a line');
+  expect(finder.state?.trouble).toBe(searchFailureMessages.slow);
   expect(finder.marks('aa')).toEqual([]);
 });
 

@@ -2,6 +2,7 @@ import { PassThrough } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { toProblem } from '../../../source/base/errors.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import { followContainer, type InitialLogRange } from '../../../source/logs/follow/follow.ts';
 import { createReadThrottle } from '../../../source/logs/follow/follow-throttle.ts';
@@ -29,7 +30,7 @@ function followed(
     const ended = follower
       .attach(engine as Engine, { follow, signal: leave.signal })
       .then(() => 'ended')
-      .catch((error: Error) => error.message);
+      .catch((error: unknown) => toProblem(error).kind);
     return { ended, leave: () => leave.abort() };
   };
   return { follower, texts, attach };
@@ -164,7 +165,7 @@ test('a broken stream rejects with an error, but an aborted one does not', async
   left.leave();
   expect(await left.ended).toBe('ended');
   store.cut();
-  expect(await cut.ended).toBe('the log of a container was cut off');
+  expect(await cut.ended).toBe('closed');
   expect(store.open).toBe(0);
 });
 

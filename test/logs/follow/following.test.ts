@@ -232,7 +232,7 @@ test('an unreadable log is reported and retried without blocking other logs', as
   store.refuse('a', refused);
   following.choose(null);
   await expect.poll(() => states()).toEqual({ a: 'lost', b: 'following' });
-  expect(following.trouble).toBe("the log of a can't be read: the engine refused (read logs)");
+  expect(following.trouble).toContain(` a: ${refused.message}`);
   // Retries do not change the state.
   const observedStates = new Set<string | undefined>();
   const unsubscribe = following.subscribe(() => observedStates.add(states().a));
@@ -284,8 +284,8 @@ test('nothing connects before services are selected, and after stop no lines arr
     project: () => null,
     bound: 1,
     now: Date.now,
-    after: () => expect.fail('nothing to wait for'),
-    sink: () => expect.fail('nothing was chosen'),
+    after: () => expect.fail('no timer should be set'),
+    sink: () => expect.fail('no service was selected'),
   });
   unused.stop();
   expect(engine.calls.connect).toBe(0);
