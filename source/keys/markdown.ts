@@ -9,7 +9,7 @@ const scopeTitles: Record<KeyScope, string> = {
   list: 'Lists',
   log: 'Logs',
   sessions: 'Sessions',
-  dialog: 'Menus and dialogs',
+  dialog: 'Menus and prompts',
   drill: 'Drills',
   past: 'History and replay',
   text: 'Text input',

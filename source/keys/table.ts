@@ -101,7 +101,7 @@ export const bindings: readonly Binding[] = [
     label: 'clear log', help: 'Clear the log buffer', hint: { priority: 22, label: 'clear' } },
 
   { id: 'sessions.next', chords: ['right'], scope: 'sessions', intent: { ui: 'session-view', by: 1 },
-    label: 'next view', help: 'Go to the next view: sessions, clients, slow log, rejections, largest keys', hint: { priority: 91, keys: ['left', 'right'], label: 'view' } },
+    label: 'next view', help: 'Go to the next view: sessions, clients, slow commands, rejections, largest keys', hint: { priority: 91, keys: ['left', 'right'], label: 'view' } },
   { id: 'sessions.previous', chords: ['left'], scope: 'sessions', intent: { ui: 'session-view', by: -1 },
     label: 'previous view', help: 'Go to the previous view' },
   { id: 'sessions.open', chords: ['enter'], scope: 'sessions', intent: { ui: 'session-open' },

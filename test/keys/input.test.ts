@@ -44,7 +44,7 @@ function inUse() {
 }
 
 for (const [name, report] of Object.entries(reports)) {
-  test(`${name} is no key: whole, behind an Esc, between keys, and cut anywhere, however late its rest comes`, () => {
+  test(`${name} is not read as a key: alone, after Esc, between keys, or split at any point`, () => {
     expect(createTerminalInputParser().push(report)).toEqual([{ report }]);
     expect(inUse().push(`\x1b${report}S`)).toEqual([{ keys: esc }, { report }, { keys: 'S' }]);
     expect(inUse().push(`r${report}S`)).toEqual([{ keys: 'r' }, { report }, { keys: 'S' }]);

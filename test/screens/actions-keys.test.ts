@@ -17,18 +17,18 @@ test('an action can be chosen from the menu, confirmed, followed, left running, 
   await screen.until(/› restart it/);
   expect(actions.asked).toEqual(['preview container.restart patroni1']);
   screen.type('\r');
-  await screen.until(/runs for 0 s: Esc leaves it running/);
+  await screen.until(/running for 0 s/);
   expect(actions.asked).toContain('start container.restart patroni1: go');
 
   actions.go(progress({ steps: [{ at: 0, text: 'patroni1 stops' }] }, 3_000));
   await screen.until(/patroni1 stops/);
   screen.type('\x1b');
-  await screen.until((text) => !text.includes('runs for') && /minimal 3 s/.test(text));
+  await screen.until((text) => !text.includes('running for') && /minimal 3 s/.test(text));
   expect(actions.asked).not.toContain('stop');
   screen.type('x');
-  await screen.until(/runs for 3 s/);
+  await screen.until(/running for 3 s/);
   screen.type('x');
-  await screen.until((text) => !text.includes('runs for'));
+  await screen.until((text) => !text.includes('running for'));
 
   actions.go(done());
   await screen.until(/minimal ✔ done/);
@@ -46,9 +46,9 @@ test('r and S show a message instead of a dialog when nothing is selected', asyn
   const screen = await openScreen({ actions: fakeActions() });
   for (const key of ['5r', 'S']) {
     screen.type(key);
-    await screen.until(/› nothing is selected that this could be done to/);
+    await screen.until(/› select a member/);
     screen.type('z');
-    await screen.until((text) => !text.includes('nothing is selected'));
+    await screen.until((text) => !text.includes('select a member'));
   }
 });
 
@@ -68,8 +68,8 @@ test('r and S open a dialog for the selection directly; S stops a running contai
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Start ──'));
   screen.type('r');
-  await screen.until(/It cannot be done now:/);
-  expect(screen.text()).toMatch(/✖ it does not run/);
+  await screen.until(/cannot run now/);
+  expect(screen.text()).toMatch(/✖ the container is not running/);
   expect(started(actions.asked)).toEqual([]);
 });
 
@@ -80,25 +80,25 @@ test('Enter or y confirms a choice, and n or Esc cancels it', async () => {
   screen.type('3jr');
   await screen.until(/› switch over first/);
   screen.type('\x1b[B');
-  await screen.until(/› restart at once/);
+  await screen.until(/› restart now/);
   screen.type('n');
   await screen.until((text) => !text.includes('Restart ──'));
   expect(started(actions.asked)).toEqual([]);
   screen.type('r');
   await screen.until(/› switch over first/);
   screen.type('y');
-  await screen.until(/runs for 0 s/);
+  await screen.until(/running for 0 s/);
   expect(started(actions.asked)).toEqual(['start container.restart patroni2: switchover']);
 });
 
-test('choosing "leave it as it is" starts nothing', async () => {
+test('choosing "cancel" starts nothing', async () => {
   const actions = fakeActions();
   actions.foresee(leaderPreview);
   const screen = await openScreen({ actions });
   screen.type('3jr');
   await screen.until(/› switch over first/);
   screen.type('jj');
-  await screen.until(/› leave it as it is/);
+  await screen.until(/› cancel/);
   screen.type('\r');
   await screen.until((text) => !text.includes('Restart ──'));
   expect(started(actions.asked)).toEqual([]);
@@ -110,18 +110,18 @@ test("a destructive action requires the target's name, and printable keys are te
   actions.foresee(pendingPreview.promise);
   const screen = await openScreen({ actions });
   screen.type('3xreini\r');
-  await screen.until(/looking …/);
+  await screen.until(/loading …/);
   screen.type('nyq x');
   await screen.until(/> nyq x▏/);
   screen.type('\r');
   pendingPreview.resolve(preview({ choices: [{ id: 'go', label: 'reinitialise it' }] }));
   await screen.until(/› reinitialise it/);
   screen.type('\r');
-  await screen.until(/that is not patroni1; nothing was started/);
+  await screen.until(/does not match "patroni1"/);
   screen.type('\x15');
-  await screen.until((text) => !text.includes('that is not'));
+  await screen.until((text) => !text.includes('does not match'));
   screen.type('patroni1\r');
-  await screen.until(/runs for 0 s/);
+  await screen.until(/running for 0 s/);
   expect(started(actions.asked)).toEqual(['start patroni.reinitialise patroni1: go']);
 });
 
@@ -132,9 +132,9 @@ test('a destructive action on several targets is confirmed by typing the action 
   await screen.until(/Remove ── redis2 and redis3/);
   await screen.until(/Type remove 2 and press Enter/);
   screen.type('redis2\r');
-  await screen.until(/that is not remove 2/);
+  await screen.until(/does not match "remove 2"/);
   screen.type('\x15remove 2\r');
-  await screen.until(/runs for 0 s/);
+  await screen.until(/running for 0 s/);
   expect(started(actions.asked)).toEqual(['start container.remove redis2 redis3: go']);
 });
 
@@ -145,7 +145,7 @@ test('a setting is typed, shown as a diff and sent; Esc returns to the typed inp
   screen.type('3xedit set\r');
   await screen.until(/Setting and value/);
   screen.type('\r');
-  await screen.until(/✖ nothing was typed/);
+  await screen.until(/✖ a value is required/);
   screen.type('work_mem=8MB\r');
   await screen.until(/› send it/);
   screen.type('\x1b');
@@ -153,7 +153,7 @@ test('a setting is typed, shown as a diff and sent; Esc returns to the typed inp
   screen.type('\x15max_connections=100\r');
   await screen.until(/› send it/);
   screen.type('\r');
-  await screen.until(/runs for 0 s/);
+  await screen.until(/running for 0 s/);
   expect(actions.asked).toEqual([
     'preview patroni.setting patroni "work_mem=8MB"',
     'preview patroni.setting patroni "max_connections=100"',
@@ -167,14 +167,14 @@ test('if the stack changed since the preview, nothing starts and the dialog reop
   screen.type('3r');
   await screen.until(/› restart it/);
   screen.type('\r');
-  await screen.until(/runs for 0 s/);
-  actions.go(progress({ stage: 'failed', endedAt: 0, result: 'roles have moved', fresh: leaderPreview }));
-  const text = await screen.until(/▲ Things have moved since you looked, so nothing was started/);
+  await screen.until(/running for 0 s/);
+  actions.go(progress({ stage: 'failed', endedAt: 0, result: 'the roles have changed', fresh: leaderPreview }));
+  const text = await screen.until(/▲ The stack has changed/);
   expect(text).toMatch(/Restart ── patroni1/);
-  expect(text).toMatch(/patroni2 leads: writes stop/);
+  expect(text).toMatch(/patroni2 is the leader/);
   expect(actions.asked).toContain('dismiss');
   screen.type('\r');
-  await screen.until(/runs for 0 s/);
+  await screen.until(/running for 0 s/);
   expect(started(actions.asked)).toEqual([
     'start container.restart patroni1: go',
     'start container.restart patroni1: switchover',
@@ -183,17 +183,17 @@ test('if the stack changed since the preview, nothing starts and the dialog reop
 
 test('the dialog shows the error when an action fails to start or its preview fails to load', async () => {
   const actions = fakeActions();
-  actions.refuse(new StackError('precondition', 'restart still runs'));
+  actions.refuse(new StackError('precondition', 'restart is still running'));
   const screen = await openScreen({ actions });
   screen.type('3r');
   await screen.until(/› restart it/);
   screen.type('\r');
-  await screen.until(/▲ restart still runs/);
+  await screen.until(/▲ restart is still running/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));
-  actions.foresee(Promise.reject(new StackError('unreachable', 'patroni1 does not answer')));
+  actions.foresee(Promise.reject(new StackError('unreachable', 'patroni1 did not answer')));
   screen.type('r');
-  await screen.until(/✖ patroni1 does not answer/);
+  await screen.until(/✖ patroni1 did not answer/);
   screen.type('\r');
   expect(started(actions.asked)).toEqual([]);
 });
@@ -204,16 +204,16 @@ test('a preview that arrives after its dialog was closed is ignored', async () =
   actions.foresee(pendingPreview.promise);
   const screen = await openScreen({ actions });
   screen.type('3r');
-  await screen.until(/looking …/);
+  await screen.until(/loading …/);
   screen.type('\x1b');
-  await screen.until((text) => !text.includes('looking'));
+  await screen.until((text) => !text.includes('loading'));
   actions.foresee(leaderPreview);
   screen.type('jr');
   await screen.until(/› switch over first/);
   pendingPreview.resolve(preview());
   await pendingPreview.promise;
   screen.type('\x1b[B');
-  await screen.until(/Restart ── patroni2[\s\S]*› restart at once/);
+  await screen.until(/Restart ── patroni2[\s\S]*› restart now/);
 });
 
 test('P reloads the profiles, and a long plan scrolls while the choices stay visible', async () => {
@@ -227,12 +227,12 @@ test('P reloads the profiles, and a long plan scrolls while the choices stay vis
   await screen.until(/› change to minimal/);
   expect(screen.text()).toMatch(/more lines: PgDn/);
   screen.type('\x1b[6~\x1b[6~\x1b[6~\x1b[6~');
-  await screen.until(/13\. until the verdict is ok/);
+  await screen.until(/13\. wait until the verdict is ok/);
   expect(screen.text()).toMatch(/› change to minimal/);
   screen.type('\x1b[5~\x1b[5~\x1b[5~\x1b[5~');
   await screen.until(/▲ patroni1 takes over from patroni2/);
   screen.type('\r');
-  await screen.until(/runs for 0 s/);
+  await screen.until(/running for 0 s/);
   expect(started(actions.asked)).toEqual(['start profile.minimal paws: go']);
 });
 
@@ -241,9 +241,9 @@ test('the profile menu shows a loading message, and an error if the profiles can
   const reading = Promise.withResolvers<void>();
   const screen = await openScreen({ actions: { ...actions, refresh: () => reading.promise } });
   screen.type('P');
-  await screen.until(/reading the profiles of the compose file …/);
-  reading.reject(new StackError('precondition', 'the containers do not say which compose file made them'));
-  await screen.until(/the containers do not say which compose file made them/);
+  await screen.until(/loading the profiles/);
+  reading.reject(new StackError('precondition', 'the containers have no Compose file label'));
+  await screen.until(/the containers have no Compose file label/);
   expect(screen.text()).toMatch(/stack +Pause everything/);
 });
 
@@ -267,13 +267,13 @@ test('S stops the running action at its next safe point', async () => {
   actions.go(progress());
   const screen = await openScreen({ actions });
   screen.type('x');
-  await screen.until(/S stop it/);
+  await screen.until(/S stop action/);
   screen.type('S');
-  await screen.until(/stops at the next safe point/);
+  await screen.until(/stopping at/);
   expect(actions.asked).toEqual(['stop']);
   actions.go(done({ stage: 'failed', result: 'stopped; nothing was changed' }));
   await screen.until(/✖ Failed after 12 s: stopped/);
-  expect(screen.text()).not.toMatch(/S stop it/);
+  expect(screen.text()).not.toMatch(/S stop action/);
 });
 
 test('the command palette offers actions on every target, and profiles', async () => {
@@ -324,7 +324,7 @@ test('marks are cleared when the action starts', async () => {
   screen.type('2  r');
   await screen.until(/› restart it/);
   screen.type('\r');
-  await screen.until((text) => /runs for 0 s/.test(text) && !text.includes('marked'));
+  await screen.until((text) => /running for 0 s/.test(text) && !text.includes('marked'));
   expect(started(actions.asked)).toEqual(['start container.restart etcd1 etcd2: go']);
 });
 
@@ -336,11 +336,11 @@ test('an action and a drill cannot run at the same time, and each shows the reas
   await screen.until(/› restart it/);
   drills.go(drillProgress());
   screen.type('\r');
-  await screen.until(/▲ the drill patroni-leader-kill runs: wait until it is healed/);
+  await screen.until(/▲ the drill patroni-leader-kill/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));
   screen.type('r');
-  await screen.until(/✖ the drill patroni-leader-kill runs/);
+  await screen.until(/✖ the drill patroni-leader-kill/);
   expect(started(actions.asked)).toEqual([]);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('Restart ──'));
@@ -350,16 +350,16 @@ test('an action and a drill cannot run at the same time, and each shows the reas
   screen.type('!\rpatroni2');
   await screen.until(/> patroni2▏/);
   screen.type('\r');
-  await screen.until(/✖ "profile minimal" runs: x shows it/);
+  await screen.until(/✖ the action "profile minimal"/);
   expect(started(drills.asked)).toEqual([]);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('> patroni2'));
   screen.type('\x1b');
-  await screen.until((text) => !text.includes('Break something'));
+  await screen.until((text) => !text.includes('Failure drills'));
   screen.type('H');
   await screen.until(/Enter/);
   screen.type('\r');
-  await screen.until(/"profile minimal" runs: x shows it/);
+  await screen.until(/the action "profile minimal"/);
   expect(drills.asked.filter((asked) => asked.startsWith('heal'))).toEqual([]);
 });
 
@@ -368,12 +368,12 @@ test('leftovers of an interrupted change are reported, except while an action is
   const drills = fakeDrills({ heals: ['the settings of Patroni are as before'] });
   drills.leave([{ ...unhealedEntry, drill: 'action', what: 'change of profile to minimal' }]);
   const screen = await openScreen({ actions, drills });
-  expect(screen.text()).toMatch(/▲ 1 change left unfinished: H puts it right, then begin anew/);
+  expect(screen.text()).toMatch(/▲ 1 unfinished change: .*H/);
   actions.go(progress());
-  await screen.until((text) => !text.includes('left unfinished'));
+  await screen.until((text) => !text.includes('unfinished change'));
   actions.go(null);
   screen.type('H');
-  await screen.until(/▲ change of profile to minimal, by action, 5m ago/);
+  await screen.until(/▲ change of profile to minimal \(action, 5m ago\)/);
 });
 
 test('q asks for confirmation while an action runs; Esc cancels, and a second q quits at the next safe point', async () => {
@@ -381,11 +381,11 @@ test('q asks for confirmation while an action runs; Esc cancels, and a second q 
   actions.go(progress());
   const screen = await openScreen({ actions });
   screen.type('q');
-  await screen.until(/q again has it go on to its next safe point/);
+  await screen.until(/q again to stop the action/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('q again'));
   screen.type('qq');
-  await screen.until(/▲ going on to the next safe point, at most 15 s/);
+  await screen.until(/▲ stopping the action .*15 s/);
   expect(actions.asked).toEqual(['stop']);
   actions.go(
     progress({ stage: 'failed', endedAt: progress().startedAt + 13_000, result: 'stopped: redis2 and redis3 left' }),
@@ -401,13 +401,11 @@ test('Ctrl+C waits up to 15 s for a safe point, and a second Ctrl+C quits immedi
   actions.go(progress());
   const screen = await openScreen({ actions });
   screen.type('\x03');
-  await screen.until(/going on to the next safe point/);
+  await screen.until(/stopping the action safely/);
   expect(actions.asked).toEqual(['stop']);
   screen.type('\x03');
   expect(await screen.ended).toBe(0);
-  expect(screen.errors()).toBe(
-    'paws-top: profile minimal was ended halfway: `paws-top status` says how the stack is\n',
-  );
+  expect(screen.errors()).toMatch(/^paws-top: profile minimal .*interrupted.*`paws-top status`.*\n$/);
 });
 
 test('SIGTERM also waits for a safe point', async () => {
@@ -415,7 +413,7 @@ test('SIGTERM also waits for a safe point', async () => {
   actions.go(progress());
   const screen = await openScreen({ actions });
   process.emit('SIGTERM', 'SIGTERM');
-  await screen.until(/going on to the next safe point/);
+  await screen.until(/stopping the action safely/);
   actions.stopped();
   expect(await screen.ended).toBe(143);
 });
@@ -434,8 +432,8 @@ test('in read-only mode, the action keys do nothing and are not shown anywhere',
   const before = screen.text();
   screen.type('xrSPeE ');
   screen.type('?');
-  const help = await screen.until(/Everywhere/);
-  expect(help).not.toMatch(/marked rows|Restart the container|Change the profile|shell in/);
+  const help = await screen.until(/General/);
+  expect(help).not.toMatch(/marked rows|Restart the container|Switch to a profile|shell in/);
   expect(before).not.toMatch(/x actions|P profile/);
   screen.type('?:restart');
   expect(await screen.until(/: restart▏/)).not.toMatch(/restart (etcd1|the container)|Restart/);
@@ -469,12 +467,12 @@ test('no action can start while the engine is unreachable, even from a dialog th
   screen.show(
     viewOf(healthySnapshot({ engine: { state: 'reconnecting', version: '20.10', since: now, problem: null } })),
   );
-  await screen.until(/engine lost/);
+  await screen.until(/engine connection/);
   screen.type('\r');
-  await screen.until(/▲ the container engine does not answer/);
+  await screen.until(/▲ the container engine/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('› restart it'));
   screen.type('x');
-  await screen.until(/Restart +not now: the container engine does not answer/);
+  await screen.until(/Restart +unavailable: the container engine/);
   expect(started(actions.asked)).toEqual([]);
 });

@@ -43,22 +43,22 @@ const situations: readonly Situation[] = [
     golden: 'marks',
   },
   {
-    name: 'what can be done to a member',
+    name: 'the action menu of a member',
     keys: '3jx',
     until: /Actions ── patroni2/,
     facts: [
       /container +Restart/,
-      /member +Reinitialise +not now: it leads/,
+      /member +Reinitialise +(unavailable:|✖) the member is the leader/,
       /Patroni +Edit a setting/,
-      /Start .*not now/,
+      /Start +(unavailable:|✖) /,
     ],
     golden: 'menu',
   },
   {
     name: 'the profiles',
     keys: 'P',
-    until: /profile +minimal(?![\s\S]*reading the)/,
-    facts: [/Profiles ── paws/, /full +13 cont.*● runs now/, /stack +Pause everything/, /5 containers, 1\d\dM/],
+    until: /profile +minimal(?![\s\S]*loading the)/,
+    facts: [/Profiles ── paws/, /full +13 cont.*● active/, /stack +Pause everything/, /5 containers, using 1\d\dM/],
     golden: 'profiles',
   },
   {
@@ -66,16 +66,12 @@ const situations: readonly Situation[] = [
     prepare: (actions) => actions.foresee(leaderPreview),
     keys: '3jr',
     next: [/› switch over first/, (screen) => screen.type('\x1b[B')],
-    until: /› restart at once/,
-    facts: [
-      /Restart ── patroni2 \(paws-patroni2-1\)/,
-      /▲ patroni2 leads: writes stop for about 3 s/,
-      /leave it as it is/,
-    ],
+    until: /› restart now/,
+    facts: [/Restart ── patroni2 \(paws-patroni2-1\)/, /▲ patroni2 is the leader: expect about 3 s/, /cancel/],
     golden: 'choices',
   },
   {
-    name: 'what has to be typed first',
+    name: 'the input prompt',
     keys: '3xedit set\r',
     until: /max_connections=100/,
     facts: [/Edit a setting ── Patroni cluster/, /Setting and value/, /> ▏/],
@@ -86,15 +82,17 @@ const situations: readonly Situation[] = [
     prepare: (actions) => actions.foresee(settingPreview),
     keys: '3xedit set\rmax_connections=100\r',
     until: /› send it/,
-    facts: [/- +max_connections: 50/, /\+ +max_connections: 100/, /sends +PATCH http/],
+    facts: [/- +max_connections: 50/, /\+ +max_connections: 100/, /request +PATCH http/],
     golden: 'diff',
   },
   {
-    name: 'a dialog that wants the name',
+    name: 'a dialog that requires the target name',
     prepare: (actions) =>
       actions.foresee(
         preview({
-          effects: ['patroni1 throws its data away and copies 30M from patroni2; until then only patroni3 confirms.'],
+          effects: [
+            'patroni1 deletes its data and copies 30M from patroni2; until then only patroni3 confirms commits.',
+          ],
           literal: ['POST http://172.28.2.1:8008/reinitialize {"force":true}'],
           choices: [{ id: 'go', label: 'reinitialise it' }],
         }),
@@ -102,29 +100,29 @@ const situations: readonly Situation[] = [
     keys: '3xreini\rpatroni',
     next: [/› reinitialise it/, () => {}],
     until: /> patroni▏/,
-    facts: [/Reinitialise ── patroni1/, /✖ patroni1 throws its data away/, /Type patroni1 and press Enter:/],
+    facts: [/Reinitialise ── patroni1/, /✖ patroni1 deletes its data/, /Type patroni1 and press Enter/],
     golden: 'destroys',
   },
   {
     name: 'a wrong name',
     keys: '3xreini\rpatroni2',
     next: [/› restart it/, (screen) => screen.type('\r')],
-    until: /> patroni2▏ ✖ that is not patroni1; nothing was started/,
+    until: /> patroni2▏ ✖ does not match "patroni1"/,
     facts: [/Type patroni1/],
   },
   {
-    name: 'what is being looked at',
+    name: 'a dialog whose preview is loading',
     prepare: (actions) => actions.foresee(Promise.withResolvers<never>().promise),
     keys: '3r',
-    until: /looking …/,
+    until: /loading …/,
     facts: [/Restart ── patroni1/],
   },
   {
-    name: 'what cannot be done after all',
-    prepare: (actions) => actions.foresee(preview({ refused: 'nobody could take over: patroni1 and patroni3 lag' })),
+    name: 'an action that its preview refuses',
+    prepare: (actions) => actions.foresee(preview({ refused: 'no failover candidate: patroni1 and patroni3 lag' })),
     keys: '3r',
-    until: /It cannot be done now:/,
-    facts: [/✖ nobody could take over/],
+    until: /cannot run now/,
+    facts: [/✖ no failover candidate/],
   },
   {
     name: 'the plan of a profile',
@@ -136,25 +134,25 @@ const situations: readonly Situation[] = [
     golden: 'plan',
   },
   {
-    name: 'an action that runs',
+    name: 'a running action',
     running: progress(),
     keys: 'x',
-    until: /runs for 12 s/,
+    until: /running for 12 s/,
     facts: [/Profile minimal ── paws/, /\+11\.6 s +patroni3 is stopped and removed/, /minimal 12 s/],
     golden: 'running',
   },
   {
-    name: 'an action that stops',
+    name: 'an action that is stopping',
     running: progress({ stage: 'stopping' }),
     keys: 'P',
-    until: /stops at the next safe point, 12 s so far/,
+    until: /stopping .*12 s/,
     facts: [/\+11\.6 s/],
   },
   {
     name: 'an action that is done',
     running: done(),
     keys: 'x',
-    until: /✔ Done after 12 s: minimal runs/,
+    until: /✔ Done after 12 s: minimal is running/,
     facts: [/minimal ✔ done/],
     golden: 'done',
   },
@@ -164,19 +162,19 @@ const situations: readonly Situation[] = [
       stage: 'failed',
       steps: progress().steps.slice(0, 2),
       result:
-        'not within 30 s: patroni1 leads instead of patroni2. Nothing was stopped; running it again goes on from here.',
+        'timed out after 30 s: patroni1 did not become the leader. No container was stopped; run the action again to resume.',
     }),
     keys: 'x',
-    until: /✖ Failed after 12 s: not within 30 s/,
+    until: /✖ Failed after 12 s: timed out after 30 s/,
     facts: [/minimal ✖ failed/, /\+4\.1 s +patroni1 takes over/],
     golden: 'failed',
   },
   {
-    name: 'the question before quitting while an action runs',
+    name: 'the quit confirmation during an action',
     running: progress(),
     keys: 'q',
-    until: /An action runs ── profile minimal/,
-    facts: [/q again has it go on to its next safe point/],
+    until: /An action is running ── profile minimal/,
+    facts: [/q again to stop the action/],
   },
 ];
 
@@ -205,10 +203,10 @@ test('selected targets for which the action is unavailable are listed and skippe
   const screen = await openScreen({ actions, view: viewOf(having(healthySnapshot(), stopped('etcd2'))) });
   screen.type('2  xrestart');
   await screen.until(/Actions ── 2 marked: etcd1 and etcd2/);
-  expect(screen.text()).toMatch(/Not etcd2: it does not run\./);
+  expect(screen.text()).toMatch(/Skips etcd2: .*not running/);
   screen.type('\r');
   await screen.until(/Restart ── etcd1 \(paws-etcd1-1\)/);
-  expect(await screen.until(/› restart it/)).toMatch(/▲ Not etcd2: it does not run\./);
+  expect(await screen.until(/› restart it/)).toMatch(/▲ Skips etcd2: .*not running/);
   expect(actions.asked).toContain('preview container.restart etcd1');
 });
 

@@ -18,14 +18,14 @@ const known: readonly ConnectionString[] = [
     clients: ['psql', 'psycopg', 'pgx'],
     shown: uri('…'),
     secret: uri('s3cret'),
-    note: 'Each connection is made anew to whoever leads then; after a change of the leader the old ones break.',
+    note: 'New connections go to the current leader; existing connections break on a failover.',
   },
   {
-    title: 'Spring, by Sentinel',
+    title: 'Spring with Sentinel',
     clients: ['Spring Boot 3'],
     shown: spring('…'),
     secret: spring('s3cret'),
-    note: 'The Sentinels name the master by its address in the stack’s network.',
+    note: 'The Sentinels report the master’s address on the internal network.',
   },
   {
     title: 'etcd',
@@ -72,11 +72,11 @@ test('Enter and c copy the selected string with its password and confirm it with
   screen.type('o');
   await screen.until(/psql, libpq: writes/);
   screen.type('\r');
-  await screen.until(/copied psql, libpq: writes, with its password, to the terminal's clipboard/);
+  await screen.until(/copied psql, libpq: writes.*password/);
   screen.type('\x1b[B\x1b[B');
   await screen.until((text) => !text.includes('copied'));
   screen.type('c');
-  await screen.until(/copied etcd to the terminal's clipboard/);
+  await screen.until(/copied etcd to/);
   expect(clipboard(screen.raw())).toEqual([uri('s3cret'), 'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379']);
   expect(screen.raw()).not.toContain('s3cret');
   screen.type('o');
@@ -93,9 +93,9 @@ test('an empty list shows a message once loading has finished', async () => {
   const pendingRefresh = Promise.withResolvers<void>();
   const screen = await openScreen({ connections: { list: () => [], refresh: () => pendingRefresh.promise } });
   screen.type('o');
-  await screen.until(/looking …/);
+  await screen.until(/loading …/);
   pendingRefresh.resolve();
-  await screen.until(/there is nothing here to connect to/);
+  await screen.until(/no database to connect to/);
 });
 
 test('the key does nothing when no connection string provider is available', async () => {

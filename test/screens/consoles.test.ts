@@ -42,7 +42,7 @@ test('the screen and the terminal modes are restored after each of ten consoles'
   for (let time = 0; time < 10; time += 1) {
     screen.type('e');
     await begun();
-    await screen.until(/shell on etcd1; exit returns to paws-top/);
+    await screen.until(/shell on etcd1; use exit/);
     await expect.poll(screen.leftovers).toEqual([]);
     end();
     await screen.until((text) => text === before);

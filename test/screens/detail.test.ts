@@ -4,7 +4,7 @@ import type { StackView } from '../../source/monitor/types.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import { having, healthySnapshot, now, silent } from '../helpers/snapshots.ts';
-import { openScreen } from './screen.ts';
+import { openScreen, viewOf } from './screen.ts';
 
 const minute = 60_000;
 
@@ -61,18 +61,26 @@ const sizes = [
 ] as const;
 
 for (const [columns, rows] of sizes) {
-  test(`the figures of a Patroni member at ${columns}×${rows}`, async () => {
+  test(`the metrics of a Patroni member at ${columns}×${rows}`, async () => {
     const screen = await openScreen({ size: [columns, rows], view: tenMinutes });
     screen.type('3j\r');
     await expect(`${await screen.until(/History/)}\n`).toMatchFileSnapshot(`detail-patroni-${columns}x${rows}.txt`);
   });
 
-  test(`the figures of a container at ${columns}×${rows}`, async () => {
+  test(`the metrics of a container at ${columns}×${rows}`, async () => {
     const screen = await openScreen({ size: [columns, rows], view: tenMinutes });
     screen.type('\r');
     await expect(`${await screen.until(/History/)}\n`).toMatchFileSnapshot(`detail-container-${columns}x${rows}.txt`);
   });
 }
+
+test('an axis limit of a second or more is shown in seconds, so that it fits', async () => {
+  const base = healthySnapshot();
+  const etcd = (base.etcd ?? []).map((node) => ({ ...node, reading: { ...node.reading, tookMs: 1_400 } }));
+  const screen = await openScreen({ view: viewOf({ ...base, etcd }) });
+  screen.type('2\r');
+  expect(await screen.until(/History/)).toContain(' 1.5 s│');
+});
 
 test('without UTF-8, graphs are drawn as ASCII bars', async () => {
   const screen = await openScreen({ size: [80, 24], env: { LANG: 'C' }, view: tenMinutes });
@@ -124,7 +132,7 @@ test('a metric has the same value in its graph, the detail list and its pane', a
       .find((line) => line.includes('etcd1 ')) ?? '',
   )?.[1];
   screen.type('\r');
-  const detail = await screen.until(/What it uses/);
+  const detail = await screen.until(/Resource usage/);
   const written = [...detail.matchAll(/ cpu +([\d.]+) %/g)].map(([, value]) => value);
   expect(written).toEqual([cpu, cpu]);
   expect(detail).not.toMatch(/[a-z][A-Z]\w+ {2}/);
@@ -145,11 +153,11 @@ test('a graph is redrawn every five seconds rather than on every poll, and never
     expect(graphs(await screen.until((text) => text.includes(clock)))).toBe(before);
   }
   screen.type('p');
-  await screen.until(/HELD/);
+  await screen.until(/PAUSED/);
   record(history, now + 4_000);
   const snapshot = at(now + 4_000);
   screen.show({ ...tenMinutes, snapshot, report: report(snapshot) });
   expect(graphs(await screen.until(/21:04:15/))).toBe(before);
   screen.type('p');
-  expect(graphs(await screen.until((text) => !text.includes('HELD')))).not.toBe(before);
+  expect(graphs(await screen.until((text) => !text.includes('PAUSED')))).not.toBe(before);
 });

@@ -18,7 +18,7 @@ const sizes = [
 const examined = (facts: DoctorFacts): Diagnosis => diagnose(facts, checks, { at: now, tookMs: 1_420 });
 const factsFailing = (check: string): DoctorFacts => {
   const found = machineProblemCases.find((each) => each.check === check);
-  if (found === undefined) throw new Error(`no ailment for ${check}`);
+  if (found === undefined) throw new Error(`no problem case for ${check}`);
   return found.facts;
 };
 
@@ -28,7 +28,7 @@ const unhealthyFacts: DoctorFacts = {
   containers: factsFailing('containers.paused').containers.map((each) =>
     /^(redis1|redis2)$/.test(each.container.service ?? '') ? { ...each, env: { REDIS_PASSWORD: 'redis' } } : each,
   ),
-  unread: ['whether the containers are what the compose file says: Compose 2.20.2 made them and this is 2.26.1'],
+  unread: ['configuration drift: the containers were created by Compose 2.20.2, but this is 2.26.1'],
 };
 
 /** A doctor that returns the given results one after another and then repeats the last one. */
@@ -59,24 +59,20 @@ const situations: readonly {
     name: 'findings',
     answer: examined(unhealthyFacts),
     until: /\d+ checks, 4 findings, in 1\.4 s/,
-    facts: [
-      /✖ paws-etcd1-1: it is paused/,
-      /found +docker inspect paws-etcd1-1: State\.Paused/,
-      /why +A paused member/,
-    ],
+    facts: [/✖ paws-etcd1-1: .*paused/, /found +docker inspect paws-etcd1-1: State\.Paused/, /why +A paused/],
   },
   {
     name: 'none',
     answer: examined(healthyMachine),
-    until: /\d+ checks, no finding, in 1\.4 s/,
-    facts: [/● \d+ checks found nothing wrong\./],
+    until: /\d+ checks, no findings?, in 1\.4 s/,
+    facts: [/● \d+ checks found no problems\./],
   },
-  { name: 'looking', answer: never, until: /looking …/, facts: [/Looks at the machine, its engine, the containers/] },
+  { name: 'looking', answer: never, until: /checking …/, facts: [/Checking the host/] },
   {
     name: 'engine-lost',
     answer: examined(factsFailing('machine.engine')),
     until: /1 finding, in/,
-    facts: [/✖ nobody listens/, /mend +sudo dockerd/],
+    facts: [/\(machine\.engine\)/, /fix +sudo dockerd/],
   },
 ];
 
@@ -97,13 +93,14 @@ test('findings of one check share their explanation, can be filtered, and are fo
   const screen = await openScreen({ size: [120, 60], doctor: doctorOf(examined(unhealthyFacts)).doctor });
   screen.type('D');
   const text = await screen.until(/4 findings/);
-  expect(text.match(/REDIS_PASSWORD is a password that everybody tries first/g)).toHaveLength(2);
-  expect(text.match(/Such passwords are in every list/g)).toHaveLength(1);
-  expect(text).toMatch(/Not looked at\s+│\n│ ?\? whether the containers are what the compose file says/);
+  expect(text.match(/paws-redis\d-1: REDIS_PASSWORD/g)).toHaveLength(2);
+  const { why } = examined(unhealthyFacts).findings.find(({ check }) => check === 'containers.default-passwords') ?? {};
+  expect(text.split(String(why).slice(0, 40))).toHaveLength(2);
+  expect(text).toMatch(/Not checked\s+│\n│ ?\? configuration drift/);
   screen.type('/iptables');
   const kept = await screen.until(/iptables▏/);
-  expect(kept).toMatch(/1 address rewriting rule of networks/);
-  expect(kept).not.toMatch(/it is paused/);
+  expect(kept).toMatch(/\(machine\.address-rules\)/);
+  expect(kept).not.toMatch(/✖ paws-etcd1-1/);
 });
 
 test('Ctrl+R reruns the doctor while the previous findings stay visible', async () => {
@@ -113,17 +110,17 @@ test('Ctrl+R reruns the doctor while the previous findings stay visible', async 
   await screen.until(/4 findings/);
   expect(asked()).toBe(1);
   screen.type('\x12');
-  const text = await screen.until(/4 findings, in 1\.4 s ── looking …/);
-  expect(text).toMatch(/it is paused/);
+  const text = await screen.until(/4 findings, in 1\.4 s ── checking …/);
+  expect(text).toMatch(/✖ paws-etcd1-1/);
   expect(asked()).toBe(2);
 });
 
 test('a failed doctor run shows the error and keeps the UI open', async () => {
   const screen = await openScreen({
-    doctor: doctorOf(new StackError('garbage', 'the engine answered with no list')).doctor,
+    doctor: doctorOf(new StackError('garbage', 'the engine sent an invalid container list')).doctor,
   });
   screen.type('D');
-  expect(await screen.until(/could not look/)).toMatch(/✖ the engine answered with no list/);
+  expect(await screen.until(/Doctor ── failed/)).toMatch(/✖ the engine sent an invalid container list/);
 });
 
 test('the doctor is available with --read-only', async () => {

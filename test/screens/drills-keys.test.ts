@@ -7,7 +7,7 @@ test('a drill can be chosen, confirmed, followed, left running, reopened and dis
   const drills = fakeDrills();
   const screen = await openScreen({ drills });
   screen.type('!\rpatroni2\r');
-  await screen.until(/writing before the fault/);
+  await screen.until(/starting test writes/);
   expect(drills.asked).toContain('start patroni-leader-kill on patroni2');
 
   drills.go(progress());
@@ -27,7 +27,7 @@ test('a drill can be chosen, confirmed, followed, left running, reopened and dis
   await screen.until(/● PASSED/);
   expect(drills.asked).not.toContain('dismiss');
   screen.type('\x1b');
-  await screen.until(/Break something/);
+  await screen.until(/Failure drills/);
   expect(drills.asked).toContain('dismiss');
   await screen.until((text) => !/drill patroni-leader-kill/.test(text.split('\n')[0] ?? ''));
   screen.type('\x1b');
@@ -40,22 +40,22 @@ test("in the dialog, printable keys are text input and only the target's name st
   screen.type('!\rq!H/1 ?');
   await screen.until(/> q!H\/1 \?▏/);
   screen.type('\r');
-  await screen.until(/that is not patroni2/);
+  await screen.until(/does not match "patroni2"/);
   screen.type('\x15');
   await screen.until(/> ▏$/m);
-  expect(screen.text()).not.toMatch(/that is not patroni2/);
+  expect(screen.text()).not.toMatch(/does not match "patroni2"/);
   screen.type('patroni23\x7f');
   await screen.until(/> patroni2▏/);
   expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
   screen.type('\r');
-  await screen.until(/writing before the fault/);
+  await screen.until(/starting test writes/);
 });
 
 test('unmet preconditions are shown until they are met, and then the dialog asks for confirmation', async () => {
   const drills = fakeDrills({ plans: [plan({ missing: ['the stack is degraded, not ok', 'Sentinel is in TILT'] })] });
   const screen = await openScreen({ drills });
   screen.type('!\r');
-  await screen.until(/It cannot be run now:/);
+  await screen.until(/cannot run now/);
   drills.offer([plan({ missing: ['Sentinel is in TILT'] })]);
   screen.show(viewOf());
   await screen.until((text) => /in TILT/.test(text) && !/degraded, not ok/.test(text));
@@ -72,7 +72,7 @@ test('a pasted name with a trailing newline is accepted', async () => {
   screen.type('\x1b[200~patroni2\n\x1b[201~');
   await screen.until(/> patroni2 ?▏/);
   screen.type('\r');
-  await screen.until(/writing before the fault/);
+  await screen.until(/starting test writes/);
   expect(drills.asked).toContain('start patroni-leader-kill on patroni2');
 });
 
@@ -83,12 +83,12 @@ test('if the role moved to another member, the drill starts only after the new n
   await screen.until(/> patroni2▏/);
   drills.offer([plan({ on: 'patroni3' })]);
   screen.type('\r');
-  await screen.until(/now it is patroni3/);
+  await screen.until(/from patroni2 to patroni3/);
   screen.type('patroni2\r');
-  await screen.until(/that is not patroni3/);
+  await screen.until(/does not match "patroni3"/);
   expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
   screen.type('\x15patroni3\r');
-  await screen.until(/writing before the fault/);
+  await screen.until(/starting test writes/);
   expect(drills.asked).toContain('start patroni-leader-kill on patroni3');
 });
 
@@ -99,10 +99,10 @@ test('a precondition that fails just before Enter is shown, and the drill does n
   await screen.until(/> patroni2▏/);
   drills.offer([plan({ missing: ['Sentinel is in TILT'] })]);
   screen.type('\r');
-  const text = await screen.until(/It cannot be run now:/);
+  const text = await screen.until(/cannot run now/);
   expect(text).toMatch(/✖ Sentinel is in TILT/);
   screen.type('\r\x1b');
-  await screen.until((shown) => !shown.includes('It cannot be run now'));
+  await screen.until((shown) => !shown.includes('cannot run now'));
   expect(drills.asked.filter((what) => what.startsWith('start'))).toEqual([]);
 });
 
@@ -111,12 +111,12 @@ test('the dialog shows the error when a drill fails to start', async () => {
   const refusing = {
     ...drills,
     start() {
-      throw new Error('another drill runs');
+      throw new Error('another drill is running');
     },
   };
   const screen = await openScreen({ drills: refusing });
   screen.type('!\rpatroni2\r');
-  await screen.until(/> patroni2▏ ✖ another drill runs/);
+  await screen.until(/> patroni2▏ ✖ another drill is running/);
 });
 
 test('the drill menu refreshes when opened, and can be navigated and filtered', async () => {
@@ -124,13 +124,13 @@ test('the drill menu refreshes when opened, and can be navigated and filtered', 
   const screen = await openScreen({ drills });
   const before = drills.asked.length;
   screen.type('!');
-  await screen.until(/Break something/);
+  await screen.until(/Failure drills/);
   expect(drills.asked.slice(before)).toEqual(['refresh']);
   screen.type('G');
   await screen.until(/all at once ── cascade/);
   screen.type('k');
   await screen.until(/lose quorum ── etcd-quorum-loss/);
-  expect(screen.text()).toMatch(/etcd can lose 1 more, and this takes 2: past that on purpose/);
+  expect(screen.text()).toMatch(/etcd can lose 1 .*deliberately takes down 2/);
   screen.type('/redis\r');
   await screen.until(/kill master ── redis-master-kill/);
   expect(screen.text()).not.toMatch(/switch over +patroni2/);
@@ -155,13 +155,13 @@ test('H asks for confirmation, heals leftover faults and reports what it did', a
   const drills = fakeDrills({ heals: ['patroni2 runs again (unpaused)'] });
   drills.leave([unhealedEntry]);
   const screen = await openScreen({ drills });
-  expect(screen.text()).toMatch(/▲ 1 fault left from an earlier run: H heals/);
+  expect(screen.text()).toMatch(/▲ 1 unhealed fault from an earlier run/);
   screen.type('H');
-  await screen.until(/pause of patroni2, by patroni-leader-pause, 5m ago/);
+  await screen.until(/pause of patroni2 \(patroni-leader-pause, 5m ago\)/);
   expect(drills.asked).not.toContain('heal');
   screen.type('\r');
   await screen.until(/· patroni2 runs again \(unpaused\)/);
-  expect(screen.text()).not.toMatch(/left from an earlier run/);
+  expect(screen.text()).not.toMatch(/unhealed fault/);
   screen.type('\r');
   await screen.until((text) => !text.includes('Heal now'));
 });
@@ -171,32 +171,32 @@ test('H stops a running drill before healing', async () => {
   drills.go(progress());
   const screen = await openScreen({ drills });
   screen.type('H');
-  await screen.until(/The drill patroni-leader-kill runs; it is ended and healed\./);
+  await screen.until(/▲ the running drill patroni-leader-kill/);
   screen.type('\r');
   await screen.until(/healing …/);
   expect(drills.asked.slice(-1)).toEqual(['stop']);
   drills.stopped();
-  await screen.until(/The drill patroni-leader-kill was ended and healed\./);
+  await screen.until(/Stopped .*patroni-leader-kill/);
   expect(drills.asked.indexOf('heal')).toBeGreaterThan(drills.asked.indexOf('stop'));
 });
 
 test('in read-only mode, the drill keys do nothing and are not shown anywhere', async () => {
   const screen = await openScreen({ readOnly: true });
-  expect(screen.text()).not.toMatch(/! break/);
+  expect(screen.text()).not.toMatch(/! drills/);
   screen.type('!H?');
-  const help = await screen.until(/Everywhere/);
-  expect(help).not.toMatch(/Break something|Undo every fault|In the drills/);
-  screen.type('?:break');
+  const help = await screen.until(/General/);
+  expect(help).not.toMatch(/failure drill|Undo all|Drills/);
+  screen.type('?:failure drill');
   await screen.until(/no command matches/);
 });
 
 test('with drills enabled, their keys appear in the footer, the help and the command palette', async () => {
   const screen = await openScreen({ size: [120, 70], drills: fakeDrills() });
-  expect(screen.text()).toMatch(/! break/);
+  expect(screen.text()).toMatch(/! drills/);
   screen.type('?');
-  expect(await screen.until(/Everywhere/)).toMatch(/! +Break something[\s\S]*H +Undo every fault[\s\S]*In the drills/);
-  screen.type('?:break some\r');
-  await screen.until(/Break something ── 10 drills/);
+  expect(await screen.until(/General/)).toMatch(/! +Choose a failure drill[\s\S]*H +Undo all[\s\S]*Drills/);
+  screen.type('?:drills\r');
+  await screen.until(/Failure drills ── 10 drills/);
 });
 
 test('q asks for confirmation while a drill runs; Esc cancels, and a second q heals and then quits', async () => {
@@ -204,11 +204,11 @@ test('q asks for confirmation while a drill runs; Esc cancels, and a second q he
   drills.go(progress());
   const screen = await openScreen({ drills });
   screen.type('q');
-  await screen.until(/q again heals and quits, Esc goes back/);
+  await screen.until(/q again to heal/);
   screen.type('\x1b');
   await screen.until((text) => !text.includes('q again'));
   screen.type('qq');
-  await screen.until(/▲ healing, at most 15 s; Ctrl\+C again leaves it to the dead-man/);
+  await screen.until(/▲ healing .*15 s.*watchdog/);
   // Pressing q yet again must not quit early and leave a fault in place.
   screen.type('q');
   drills.go(progress({ stage: 'healing', waitsFor: 'patroni2 to stream again' }));
@@ -237,7 +237,7 @@ test('Ctrl+C heals for up to 15 s before quitting', async () => {
     ended = true;
   });
   screen.type('\x03');
-  await screen.until(/healing, at most 15 s/);
+  await screen.until(/▲ healing .*15 s/);
   screen.pass(14_900);
   await screen.until(/drill patroni-leader-kill 27 s/);
   expect(ended).toBe(false);
@@ -250,7 +250,7 @@ test('a second Ctrl+C quits immediately', async () => {
   drills.go(progress());
   const screen = await openScreen({ drills });
   screen.type('\x03');
-  await screen.until(/healing, at most 15 s/);
+  await screen.until(/▲ healing .*15 s/);
   screen.type('\x03');
   expect(await screen.ended).toBe(0);
 });
@@ -259,12 +259,12 @@ for (const [signal, code] of [
   ['SIGTERM', 143],
   ['SIGHUP', 129],
 ] as const) {
-  test(`${signal} heals first, and ends as it always does`, async () => {
+  test(`${signal} heals the drill, then exits with the usual status`, async () => {
     const drills = fakeDrills();
     drills.go(progress());
     const screen = await openScreen({ drills });
     process.emit(signal, signal);
-    await screen.until(/healing, at most 15 s/);
+    await screen.until(/▲ healing .*15 s/);
     drills.stopped();
     expect(await screen.ended).toBe(code);
   });
@@ -292,7 +292,7 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
   const screen = await openScreen({ drills });
   const idle = screen.timers();
   screen.type('!');
-  await screen.until(/Break something/);
+  await screen.until(/Failure drills/);
   expect(screen.timers()).toBe(idle);
   screen.type('q');
   await screen.until(/1 Containers/);
@@ -308,7 +308,7 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
   expect(screen.raw().length).toBe(drawn);
   screen.pass(10);
   await screen.until(/12\.6 s since the fault/);
-  expect(screen.text()).toMatch(/waits for round 19/);
+  expect(screen.text()).toMatch(/waiting for round 19/);
 
   drills.go(done());
   await screen.until(/PASSED/);
@@ -318,6 +318,6 @@ test('the drill timer exists only while a drill runs, and redraws at most four t
 test('a drill that cannot be run is marked in the list', async () => {
   const screen = await openScreen({ drills: fakeDrills({ plans: [plan(), notReady] }) });
   screen.type('!');
-  const text = await screen.until(/Break something ── 2 drills/);
+  const text = await screen.until(/Failure drills ── 2 drills/);
   expect(text).toMatch(/switch over .*✖ no │/);
 });

@@ -56,18 +56,18 @@ const situations: readonly Situation[] = [
   {
     name: 'the menu',
     keys: '!',
-    until: /Break something ── 10 drills/,
+    until: /Failure drills ── 10 drills/,
     facts: [
       /Patroni +kill leader +patroni2 .*18.2–24 s .*yes/,
       /patroni-leader-kill/,
-      /does +Kills the Patroni leader/,
+      /summary +Kills the Patroni leader/,
     ],
     golden: 'menu',
   },
   {
-    name: 'a drill that cannot be run says what is missing',
+    name: 'a drill with unmet prerequisites',
     keys: '!jjjjjj\r',
-    until: /It cannot be run now:/,
+    until: /cannot run now/,
     facts: [
       /switch over ── patroni-switchover/,
       /✖ patroni3 has not answered for 4 s/,
@@ -75,25 +75,25 @@ const situations: readonly Situation[] = [
     ],
   },
   {
-    name: 'the dialog before it',
+    name: 'the confirmation dialog',
     keys: '!\rpatr',
     until: /> patr▏/,
     facts: [
       /▲ Kills patroni2 \(container paws-patroni2-1\) with/,
-      /Predicted: Patroni takes writes again after 18.2–24 s/,
-      /Healed by itself as soon as writes go on/,
-      /Type patroni2 and press Enter to start it:/,
+      /Patroni downtime: 18.2–24 s/,
+      /Heals automatically/,
+      /Type patroni2 and press Enter/,
     ],
     golden: 'confirm',
   },
   {
-    name: 'a wrong text',
+    name: 'a wrong confirmation text',
     keys: '!\rpatroni1\r',
-    until: /> patroni1▏ ✖ that is not patroni2; nothing was started/,
+    until: /> patroni1▏ ✖ does not match "patroni2"/,
     facts: [/Type patroni2 and press Enter/],
   },
   {
-    name: 'a role that has moved before Enter',
+    name: 'a target that changed before Enter',
     keys: '!\rpatroni2',
     next: [
       /> patroni2▏/,
@@ -102,18 +102,18 @@ const situations: readonly Situation[] = [
         screen.type('\r');
       },
     ],
-    until: /Roles have moved since: it was patroni2, now it is/,
-    facts: [/Nothing was/, /▲ Kills patroni3/, /Type patroni3 and press Enter/, /> ▏/],
+    until: /changed from patroni2 to patroni3/,
+    facts: [/not\s+started/, /▲ Kills patroni3/, /Type patroni3 and press Enter/, /> ▏/],
   },
   {
-    name: 'writing before the fault',
+    name: 'starting test writes',
     running: progress({}, null),
     keys: '!',
-    until: /writing before the fault/,
-    facts: [/kill of patroni2/, /waits for twenty acknowledged writes/, /Patroni +· +· +·/, /█{8}/],
+    until: /starting test writes/,
+    facts: [/kill of patroni2/, /waiting for twenty acknowledged writes/, /Patroni +· +· +·/, /█{8}/],
   },
   {
-    name: 'recovering, nobody elected',
+    name: 'recovering, no leader yet',
     running: progress(),
     keys: '!',
     until: /12\.3 s since the fault/,
@@ -138,7 +138,7 @@ const situations: readonly Situation[] = [
     running: progress({ lanes: { patroni: lane(`${'a'.repeat(8)}${'f'.repeat(106)}`) } }, 26_400),
     keys: '!',
     until: /26\.4 s since the fault/,
-    facts: [/▲ Patroni is 2\.4 s over the prediction/, /✖{40}/],
+    facts: [/▲ Patroni has taken 2\.4 s longer/, /✖{40}/],
   },
   {
     name: 'healing',
@@ -148,7 +148,7 @@ const situations: readonly Situation[] = [
     ),
     keys: '!',
     until: /kill of patroni2 · healing · 24\.0 s since the fault/,
-    facts: [/waits for patroni2 to stream again/, /Patroni +400 ms +20\.6 s +21\.2 s /],
+    facts: [/waiting for patroni2 to stream again/, /Patroni +400 ms +20\.6 s +21\.2 s /],
   },
   {
     name: 'three systems at once',
@@ -186,7 +186,7 @@ const situations: readonly Situation[] = [
     running: done(),
     keys: '!',
     until: /● PASSED · kill of patroni2/,
-    facts: [/no write got through for 21\.3 s, as predicted/, /0 of 412 acknowledged writes lost/, /20\.6 s +21\.2 s/],
+    facts: [/downtime \(RTO\): 21\.3 s, as predicted/, /data loss \(RPO\): 0 of 412/, /20\.6 s +21\.2 s/],
     golden: 'passed',
   },
   {
@@ -195,51 +195,51 @@ const situations: readonly Situation[] = [
     keys: '!',
     until: /✖ FAILED · kill of patroni2/,
     facts: [
-      /✖ 143 of 412 acknowledged writes lost/,
-      /no write got through for 66\.0 s, not as/,
-      /took writes side by side for 9\.8 s/,
-      /through the old primary: 40 tried, 12 acked/,
+      /✖ data loss \(RPO\): 143 of 412/,
+      /✖ downtime \(RTO\): 66\.0 s, not as/,
+      /split brain: .*\s+9\.8\s/,
+      /old primary: 40 sent, 12 acked/,
     ],
     golden: 'failed',
   },
   {
     name: 'inconclusive',
-    running: done({ verdict: 'inconclusive', why: 'patroni: nobody could read the writes back.', systems: [unread] }),
+    running: done({ verdict: 'inconclusive', why: 'patroni: could not read back the test writes.', systems: [unread] }),
     keys: '!',
     until: /\? INCONCLUSIVE · kill of patroni2/,
-    facts: [/\? the outage is not known/, /\? lost writes: not known/],
+    facts: [/\? downtime \(RTO\): unknown/, /\? data loss \(RPO\): unknown/],
   },
   {
-    name: 'over, and not everything healed',
-    running: done({ healed: false, verdict: 'failed', why: 'not everything is healed.' }),
+    name: 'finished with unhealed faults',
+    running: done({ healed: false, verdict: 'failed', why: 'healing failed.' }),
     keys: '!',
     until: /✖ FAILED/,
-    facts: [/✖ not everything is healed: H heals/],
+    facts: [/✖ some faults remain/],
   },
   {
-    name: 'not run after all',
+    name: 'not run',
     running: {
-      ...done({ verdict: 'not-run', why: 'the roles moved.', systems: [], healed: true }),
+      ...done({ verdict: 'not-run', why: 'the roles changed.', systems: [], healed: true }),
       phases: {},
       lanes: {},
     },
     keys: '!',
     until: /NOT RUN/,
-    facts: [/the roles moved/],
+    facts: [/the roles changed/],
   },
   {
-    name: 'faults that an earlier run has left, and the dialog that heals them',
+    name: 'the heal dialog with faults from an earlier run',
     prepare: (drills) => drills.leave([unhealedEntry]),
     keys: 'H',
-    until: /Heal now ── Enter undoes this:/,
-    facts: [/▲ 1 fault left from an earlier run: H heals/, /▲ pause of patroni2, by patroni-leader-pause, 5m ago/],
+    until: /Heal now ── press Enter/,
+    facts: [/▲ 1 unhealed fault from an earlier run/, /▲ pause of patroni2 \(patroni-leader-pause, 5m ago\)/],
   },
   {
-    name: 'the question before quitting while a drill runs',
+    name: 'the quit confirmation during a drill',
     running: progress(),
     keys: 'q',
-    until: /A drill runs ── patroni-leader-kill/,
-    facts: [/q again heals and quits, Esc goes back/, /drill( patroni-leader-kill)? 12 s/],
+    until: /A drill is running ── patroni-leader-kill/,
+    facts: [/q again to heal/, /drill( patroni-leader-kill)? 12 s/],
   },
 ];
 
@@ -271,7 +271,9 @@ test('without UTF-8, a drill renders in ASCII and write outcomes are still disti
   const text = await screen.until(/recovering/);
   expect(text).not.toMatch(/[^\x20-\x7e\n]/);
   expect(text).toMatch(/#{8}\|=\?\?X+\.XX/);
-  expect(text).toMatch(/# acknowledged {2}= only some {2}X failed {2}\? outcome unknown {2}\. none {2}\| the fault/);
+  expect(text).toMatch(
+    /# acknowledged {2}= partly failed {2}X failed {2}\? outcome unknown {2}\. no writes {2}\| fault/,
+  );
 });
 
 test('with NO_COLOR, a drill has no colours and its result has the same text', async () => {

@@ -16,7 +16,7 @@ import { openScreen, viewOf } from './screen.ts';
 
 const facts = [
   ['the verdict', /● OK/],
-  ['tolerances', /etcd −1 {2}pg −1 {2}redis −2 {2}sentinel −1/],
+  ['tolerances', /etcd( can lose)? 1 {2}pg( can lose)? 1 {2}redis( can lose)? 2 {2}sentinel( can lose)? 1/],
   ['etcd quorum', /quorum 3\/3/],
   ['the Patroni leader', /patroni2 ★ +leader/],
   ['the sync standby', /patroni1 +sync standby/],
@@ -34,6 +34,15 @@ for (const [columns, rows] of [
     for (const [name, pattern] of facts) expect(screen.text(), name).toMatch(pattern);
   });
 }
+
+test.each([
+  [200, 'etcd can lose 1  pg can lose 1  redis can lose 2  sentinel can lose 1'],
+  [80, 'can lose: etcd 1  pg 1  redis 2  sentinel 1'],
+  [60, 'can lose: etcd 1 pg 1 redis 2 sentinel 1'],
+])('at %i columns the header shows the tolerance as "%s", and the time', async (columns, tolerance) => {
+  const screen = await openScreen({ size: [columns, 24] });
+  expect(screen.text().split('\n')[0]).toMatch(new RegExp(`${tolerance} .*21:04:11`));
+});
 
 test('at 60×15, every system gets one line and the focused pane shows its rows', async () => {
   const screen = await openScreen({ size: [60, 15] });
@@ -53,7 +62,7 @@ test('at 60×15, every system gets one line and the focused pane shows its rows'
 
 test('below 60×15, the required size is shown, and the UI returns after a resize', async () => {
   const screen = await openScreen({ size: [59, 14] });
-  expect(screen.text()).toMatch(/needs 60×15\n.*is 59×14/);
+  expect(screen.text()).toMatch(/requires 60×15\n.*is 59×14/);
   await screen.resize(80, 24);
   await screen.until(/1 Containers/);
 });
@@ -173,7 +182,7 @@ test('containers without a name are listed by ID and can be selected individuall
   screen.type('z');
   expect(await screen.until(/987654321/)).toMatch(/abcdef012345/);
   screen.type('G\r');
-  const detail = await screen.until(/What it uses/);
+  const detail = await screen.until(/Resource usage/);
   expect(detail).toMatch(/987654321/);
   expect(detail).toMatch(/image +of-987/);
 });
@@ -260,21 +269,26 @@ test('with no stack to monitor, the UI shows a hint and all keys still work', as
   const nothing = { ...healthySnapshot(), ...none, stack: '', profile: null };
   const screen = await openScreen({ view: viewOf(nothing) });
   expect(screen.text()).toMatch(/UNKNOWN/);
-  expect(screen.text()).toMatch(/no stack is here: `paws-top up` starts one/);
+  expect(screen.text()).toMatch(/no stack found.*`paws-top up`/);
   expect(screen.text()).toMatch(/^ \? UNKNOWN +0 containers /);
   expect(screen.text()).not.toMatch(/2 etcd/);
   screen.type('\rjGs2\t\t?');
-  await screen.until(/Everywhere/);
+  await screen.until(/General/);
 });
 
 test('an engine that has never answered is shown with its connection error', async () => {
   const base = healthySnapshot();
-  const problem = { kind: 'no-engine', message: 'nothing listens on the socket', cause: null, tookMs: null } as const;
+  const problem = {
+    kind: 'no-engine',
+    message: 'connection refused on the socket',
+    cause: null,
+    tookMs: null,
+  } as const;
   const engine = { ...base.engine, state: 'reconnecting', version: null, problem } as const;
   const screen = await openScreen({
     view: viewOf({ ...base, engine, containers: [], etcd: null, patroni: null, redis: null, sentinel: null }),
   });
-  expect(screen.text()).toMatch(/trying again: nothing listens/);
+  expect(screen.text()).toMatch(/retrying: connection refused/);
 });
 
 test('the screen is fully redrawn when the terminal shrinks', async () => {

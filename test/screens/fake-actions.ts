@@ -15,7 +15,7 @@ export const target = (name: string): Target => ({
 });
 
 const unused = async (): Promise<never> => {
-  throw new Error('a fake action is not looked at or run by itself');
+  throw new Error('fake actions cannot be previewed or run directly');
 };
 
 export const action = (change: Partial<Action> & Pick<Action, 'id' | 'label' | 'does'>): Action => ({
@@ -36,16 +36,16 @@ const stateOf = (target: Target, stackState: Parameters<Action['unavailable']>[1
 export const restart = action({
   id: 'container.restart',
   label: 'Restart',
-  does: 'Stops the container in order and starts it again.',
+  does: 'Stops the container gracefully and starts it again.',
   many: true,
-  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'it does not run'),
+  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'the container is not running'),
 });
 const stop = action({
   id: 'container.stop',
   label: 'Stop',
-  does: 'Stops the container in order; it stays stopped until somebody starts it.',
+  does: 'Stops the container gracefully and leaves it stopped.',
   many: true,
-  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'it does not run'),
+  unavailable: (one, stackState) => (stateOf(one, stackState) === 'running' ? null : 'the container is not running'),
 });
 const start = action({
   id: 'container.start',
@@ -53,23 +53,24 @@ const start = action({
   does: 'Starts the container.',
   danger: 'safe',
   many: true,
-  unavailable: (one, stackState) => (stateOf(one, stackState) === 'exited' ? null : 'it is not stopped'),
+  unavailable: (one, stackState) => (stateOf(one, stackState) === 'exited' ? null : 'the container is not stopped'),
 });
 export const remove = action({
   id: 'container.remove',
   label: 'Remove',
-  does: 'Stops the container and removes it; its volumes stay.',
+  does: 'Stops the container and removes it; volumes are kept.',
   danger: 'destroys',
   many: true,
 });
 export const reinitialise = action({
   id: 'patroni.reinitialise',
   label: 'Reinitialise',
-  does: 'Has a replica throw its data away and copy it anew from the leader.',
+  does: 'Deletes the data of a replica and copies it again from the leader.',
   scope: 'member',
   system: 'patroni',
   danger: 'destroys',
-  unavailable: (one, stackState) => (stackState.report.patroni?.leader === one.name ? 'it leads' : null),
+  unavailable: (one, stackState) =>
+    stackState.report.patroni?.leader === one.name ? 'the member is the leader' : null,
 });
 export const setting = action({
   id: 'patroni.setting',
@@ -82,14 +83,14 @@ export const setting = action({
 export const rolling = action({
   id: 'patroni.rolling',
   label: 'Rolling restart',
-  does: 'Restarts the members one by one, the leader last, waiting for health between.',
+  does: 'Restarts the members one by one, the leader last, waiting for each to be healthy.',
   scope: 'cluster',
   system: 'patroni',
 });
 const sentinelReset = action({
   id: 'sentinel.reset',
   label: 'Reset',
-  does: 'Has the Sentinels forget whom they no longer see.',
+  does: 'Removes unreachable members from the state of the Sentinels.',
   scope: 'cluster',
   system: 'sentinel',
 });
@@ -102,7 +103,7 @@ const pauseStack = action({
 const down = action({
   id: 'stack.down',
   label: 'Down',
-  does: 'Stops and removes every container; volumes stay.',
+  does: 'Stops and removes every container; volumes are kept.',
   scope: 'stack',
   danger: 'destroys',
 });
@@ -112,10 +113,10 @@ const profile = (name: string, services: readonly string[]): Action =>
   action({
     id: `profile.${name}`,
     label: `profile ${name}`,
-    does: `Moves to ${services.length} services: leadership first, then what comes and goes, without losing a write.`,
+    does: `Switches to ${services.length} services without data loss: moves the leaders, then starts and stops containers.`,
     scope: 'profile',
     services,
-    unavailable: (_, stackState) => (stackState.report.profile === name ? 'it is the active one' : null),
+    unavailable: (_, stackState) => (stackState.report.profile === name ? 'this profile is already active' : null),
   });
 const profiles = [
   profile('minimal', core),
@@ -126,7 +127,7 @@ const profiles = [
 const table = [restart, stop, start, remove, reinitialise, setting, rolling, sentinelReset, pauseStack, down];
 
 export const preview = (change: Partial<ActionPreview> = {}): ActionPreview => ({
-  effects: ['patroni1 is a replica: nobody outside notices, and commits wait for patroni3 meanwhile.'],
+  effects: ['patroni1 is a replica: clients are not affected, and patroni3 confirms commits.'],
   literal: ['POST /containers/paws-patroni1-1/restart?t=10'],
   diff: [],
   choices: [{ id: 'go', label: 'restart it' }],
@@ -136,8 +137,8 @@ export const preview = (change: Partial<ActionPreview> = {}): ActionPreview => (
 
 export const leaderPreview = preview({
   effects: [
-    'patroni2 leads: writes stop for about 3 s until another one leads, less than 2 s after a switchover.',
-    'patroni1 would take over: it confirms commits.',
+    'patroni2 is the leader: expect about 3 s of downtime, or less than 2 s with a switchover.',
+    'patroni1 is the failover candidate.',
   ],
   literal: [
     'POST http://172.28.2.2:8008/switchover {"leader":"patroni2","candidate":"patroni1"}',
@@ -145,13 +146,13 @@ export const leaderPreview = preview({
   ],
   choices: [
     { id: 'switchover', label: 'switch over first, then restart' },
-    { id: 'anyway', label: 'restart at once' },
-    { id: 'leave', label: 'leave it as it is' },
+    { id: 'anyway', label: 'restart now' },
+    { id: 'leave', label: 'cancel' },
   ],
 });
 
 export const settingPreview = preview({
-  effects: ['All three members take it over; it works after a restart, which is not part of this.'],
+  effects: ['Applies to all three members and takes effect after their next restart.'],
   literal: ['PATCH http://172.28.2.2:8008/config {"postgresql":{"parameters":{"max_connections":100}}}'],
   diff: [
     { sign: ' ', text: 'postgresql.parameters:' },
@@ -165,8 +166,8 @@ export const planPreview = preview({
   effects: [
     'patroni1 takes over from patroni2: writes to Postgres stop for about 1.5 s.',
     'redis1 takes over from redis3: writes to Redis wait for about 0.8 s, none is lost.',
-    'Afterwards there is one database and one Redis: neither may be lost any more.',
-    'Needs nothing more, frees about 380M; this machine has 18G.',
+    'Afterwards there is one database and one Redis: neither has a replica.',
+    'Frees about 380M of memory; this host has 18G.',
   ],
   literal: [
     '1. patroni1 is made sync standby: PATCH /config {"synchronous_node_count":2}',
@@ -176,7 +177,7 @@ export const planPreview = preview({
       (name, index) => `${index + 4}. ${name} is stopped and removed: docker rm -f paws-${name}-1`,
     ),
     '12. patroni1 forgets patroni2 and patroni3: PATCH /config {"synchronous_node_count":1}',
-    '13. until the verdict is ok',
+    '13. wait until the verdict is ok',
   ],
   choices: [{ id: 'go', label: 'change to minimal' }],
 });
@@ -192,9 +193,9 @@ export const progress = (change: Partial<ActionProgress> = {}, sinceMs = 12_300)
     steps: [
       { at: startedAt + 20, text: 'patroni1 is made sync standby' },
       { at: startedAt + 4_100, text: 'patroni1 takes over from patroni2' },
-      { at: startedAt + 6_000, text: 'patroni1 leads instead of patroni2' },
+      { at: startedAt + 6_000, text: 'patroni1 is the new leader' },
       { at: startedAt + 6_200, text: 'redis1 takes over from redis3' },
-      { at: startedAt + 7_400, text: 'redis1 is master; priorities are put back' },
+      { at: startedAt + 7_400, text: 'redis1 is master; priorities are restored' },
       ...['sentinel1', 'sentinel2', 'sentinel3', 'redis2', 'redis3', 'patroni2', 'patroni3'].map((name, index) => ({
         at: startedAt + 8_000 + index * 600,
         text: `${name} is stopped and removed`,
@@ -211,7 +212,7 @@ export const done = (change: Partial<ActionProgress> = {}): ActionProgress =>
   progress({
     stage: 'done',
     endedAt: now - 300,
-    result: 'minimal runs: 5 containers, everything is ok. Longest outage of Postgres 1.4 s, of Redis 0.8 s.',
+    result: 'minimal is running with 5 healthy containers. Downtime: PostgreSQL 1.4 s, Redis 0.8 s.',
     ...change,
   });
 

@@ -23,14 +23,14 @@ export const target = (name: string): DrillTarget => ({
 const leaderKill: Drill = {
   id: 'patroni-leader-kill',
   label: 'kill leader',
-  does: 'Kills the Patroni leader and keeps it down until another one leads.',
+  does: 'Kills the Patroni leader and keeps it down until a new leader is elected.',
   breaks: [{ fault: { kind: 'kill' }, target: 'patroni.leader' }],
   expects: { patroni: { targetMs: 60_000, change: 'new-leader', loss: 'none', outage: 'expected' } },
   hold: 'recovered',
   beyondTolerance: false,
 };
 
-const why = 'ttl 20 s, less up to loop_wait 2 s that the lease has aged, and 2 to 4 s to promote';
+const why = 'ttl 20 s, minus up to 2 s of lease age (loop_wait), plus 2 to 4 s to promote';
 
 export function plan(change: Partial<DrillPlan> & { readonly on?: string; readonly fault?: Fault } = {}): DrillPlan {
   const { on = 'patroni2', fault = { kind: 'kill' }, ...rest } = change;
@@ -52,7 +52,7 @@ export const redisKill = plan({
     breaks: [{ fault: { kind: 'kill' }, target: 'redis.master' }],
     id: 'redis-master-kill',
     label: 'kill master',
-    does: 'Kills the Redis master and keeps it down until another one takes writes.',
+    does: 'Kills the Redis master and keeps it down until a new master accepts writes.',
     expects: { redis: { targetMs: 30_000, change: 'new-leader', loss: 'as-configured', outage: 'expected' } },
   },
   predictions: {
@@ -67,7 +67,7 @@ export const quorumLoss = plan({
     breaks: [{ fault: { kind: 'kill' }, target: 'etcd.majority' }],
     id: 'etcd-quorum-loss',
     label: 'lose quorum',
-    does: 'Kills two of three etcd members: etcd takes no writes, and Patroni demotes its leader.',
+    does: 'Kills two of three etcd members: etcd rejects writes, and Patroni demotes its leader.',
     expects: {
       etcd: { targetMs: 20_000, change: 'either', loss: 'none', outage: 'until-healed' },
       patroni: { targetMs: 60_000, change: 'either', loss: 'none', outage: 'until-healed' },
@@ -144,9 +144,9 @@ export function progress(change: Partial<DrillProgress> = {}, sinceMs: number | 
     lanes: { patroni: lane(`aaaaaaaa${sinceMs === null ? '' : `bii${'f'.repeat(40)} ff`}`) },
     timeline:
       sinceMs === null
-        ? [{ atMs: -800, source: 'ledger', text: 'writes to patroni2 at 20 a second' }]
+        ? [{ atMs: -800, source: 'ledger', text: 'sending 20 test writes per second to patroni2' }]
         : [
-            { atMs: -2_000, source: 'ledger', text: 'writes to patroni2 at 20 a second' },
+            { atMs: -2_000, source: 'ledger', text: 'sending 20 test writes per second to patroni2' },
             { atMs: 0, source: 'docker', text: 'patroni2 killed' },
             { atMs: 30, source: 'ledger', text: 'patroni2: connection reset, 2 writes indeterminate' },
             { atMs: 400, source: 'patroni', text: 'patroni1 and patroni3 see no leader' },
@@ -199,7 +199,7 @@ export function report(change: Partial<DrillReport> = {}): DrillReport {
     healed: true,
     systems: [result()],
     timeline: [
-      { atMs: -2_000, source: 'ledger', text: 'writes to patroni2 at 20 a second' },
+      { atMs: -2_000, source: 'ledger', text: 'sending 20 test writes per second to patroni2' },
       { atMs: 0, source: 'docker', text: 'patroni2 killed' },
       { atMs: 20_610, source: 'etcd', text: 'patroni1 holds the leader key' },
       { atMs: 21_240, source: 'ledger', text: 'patroni1 acknowledges writes' },
@@ -207,7 +207,7 @@ export function report(change: Partial<DrillReport> = {}): DrillReport {
       { atMs: 31_900, source: 'patroni', text: 'patroni2 streams again' },
     ],
     verdict: 'passed',
-    why: 'writable again after 21.2 s, nothing lost, healed',
+    why: 'writable again after 21.2 s, no data loss, healed',
     ...change,
   };
 }

@@ -106,7 +106,7 @@ function fakeFinder(buffer: LogBuffer, slow: boolean): LogFinder {
       try {
         if (pattern !== null) expression = new RegExp(pattern, pattern === pattern.toLowerCase() ? 'i' : '');
       } catch {
-        trouble = 'not a regular expression (Unterminated group)';
+        trouble = 'invalid regex (Unterminated group)';
       }
     },
     get state(): LogSearchState | null {

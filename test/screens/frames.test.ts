@@ -27,7 +27,7 @@ const events: readonly StackEvent[] = [
     source: 'patroni',
     subject: 'patroni2',
     level: 'good',
-    text: 'patroni2 leads · TL 6 → 7',
+    text: 'patroni2 is the leader · TL 6 → 7',
   }),
 ];
 const unhealthy = having(
@@ -46,7 +46,7 @@ for (const [columns, rows] of sizes) {
     await expect(`${text}\n`).toMatchFileSnapshot(`healthy-${columns}x${rows}.txt`);
   });
 
-  test(`a troubled stack at ${columns}×${rows}`, async () => {
+  test(`an unhealthy stack at ${columns}×${rows}`, async () => {
     const screen = await openScreen({ size: [columns, rows], view: viewOf(unhealthy, events) });
     await expect(`${screen.text()}\n`).toMatchFileSnapshot(`troubled-${columns}x${rows}.txt`);
   });
@@ -55,7 +55,7 @@ for (const [columns, rows] of sizes) {
 test('shows that the engine connection is lost and how old the data is', async () => {
   const lost = having(healthySnapshot(), engineLost(8000), silent('redis2', 6000));
   const screen = await openScreen({ view: viewOf(lost) });
-  expect(screen.text()).toMatch(/engine lost 8 s ago, reconnecting/);
+  expect(screen.text()).toMatch(/engine connection 8 s ago/);
   expect(screen.text()).toMatch(/backend +running +as of 8 s ago +│/);
   expect(screen.text()).toMatch(/redis2 .*6 s/);
   // Members still respond on their published ports, so their values are dimmed like the rest but not hidden.

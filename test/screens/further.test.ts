@@ -52,19 +52,19 @@ function extraSystem(name: string, title: string, usualLines: number): System {
     changes: () => [],
     status: async () => ({ facts: () => [], columns: ['MEMBER'], cells: ({ name }) => [cell(name)] }),
     figures: [],
-    hearsay: (_, self) => [['patroni1', `was asked by ${self}`]],
+    hearsay: (_, self) => [['patroni1', `was polled by ${self}`]],
     probes: {},
-    operations: () => Promise.reject(new Error('nothing is done to it here')),
+    operations: () => Promise.reject(new Error('this system has no operations')),
     pane: {
       title,
-      key: { label: name, help: `The ${title} members` },
+      key: { label: name, help: `Go to the ${title} pane` },
       usualLines,
       present: (report) => partOf(report) !== null,
       content(view, options) {
         const { verdict, members } = partOf(view.report) ?? { verdict: 'ok', members: [] };
         const columns = [memberColumn<RowReading>(() => false)];
         const table = memberTable(name as never, { columns, rows: members }, view, options);
-        return { level: verdict, facts: [], sections: [table], empty: 'nobody' };
+        return { level: verdict, facts: [], sections: [table], empty: 'no members' };
       },
     },
   };
@@ -108,9 +108,9 @@ test('an extra system has a key and a pane only if the stack contains it', async
   screen.type('46\r');
   await screen.until(/redis1 ── Redis/);
   screen.type('?');
-  expect(await screen.until(/The etcd members/)).not.toMatch(/The Gate members/);
+  expect(await screen.until(/the containers pane/)).not.toMatch(/Go to the Gate pane/);
   screen.show(viewWithExtraSystems({ gate: 1 }));
-  expect(await screen.until(/6 +The Gate members/)).not.toMatch(/The Pool members/);
+  expect(await screen.until(/6 +Go to the Gate pane/)).not.toMatch(/Go to the Pool pane/);
   expect(keysText()).not.toMatch(/Gate/);
 });
 
@@ -118,7 +118,7 @@ test('a member of an extra system shows peer reports in its details, and the hea
   const screen = await openScreen({ view: viewWithExtraSystems({ pool: 2 }) });
   expect(screen.text().split('\n')[0]).not.toMatch(/pool/);
   screen.type('7j\r');
-  expect(await screen.until(/pool2 ── Pool/)).toMatch(/patroni1 +was asked by pool2/);
+  expect(await screen.until(/pool2 ── Pool/)).toMatch(/patroni1 +was polled by pool2/);
   screen.show(viewWithExtraSystems({ pool: 2 }, having(healthySnapshot(), silent('etcd1', 20_000))));
   await screen.until(/pool ✖/);
 });

@@ -30,9 +30,9 @@ test('a filter may be a regular expression', async () => {
 test('an invalid regular expression shows an error and can be corrected', async () => {
   const screen = await openScreen();
   screen.type('/etcd(');
-  await screen.until(/not a regular expression/);
+  await screen.until(/invalid regex/);
   screen.type('\x7f');
-  await screen.until((shown) => !/not a regular expression/.test(shown) && /filter etcd\b/.test(shown));
+  await screen.until((shown) => !/invalid regex/.test(shown) && /filter etcd\b/.test(shown));
 });
 
 test('command keys such as q are plain text while a filter is being typed', async () => {
@@ -44,24 +44,24 @@ test('command keys such as q are plain text while a filter is being typed', asyn
 test('pasted text is inserted into a text input and ignored elsewhere', async () => {
   const screen = await openScreen();
   screen.type('\x1b[200~q\x1b[201~?');
-  await screen.until(/Next pane/);
+  await screen.until(/next pane/);
   screen.type('/\x1b[200~quit\x1b[201~');
   const text = await screen.until(/filter quit/);
-  expect(text).toMatch(/Quit from anywhere/);
+  expect(text).toMatch(/Quit from any view/);
 });
 
-test('a held screen stays frozen, shows its age, and catches up when released', async () => {
+test('a paused screen shows its age and catches up when resumed', async () => {
   const screen = await openScreen();
   screen.type('p');
-  await screen.until(/HELD/);
+  await screen.until(/PAUSED/);
   screen.show(viewOf(at(having(healthySnapshot(), stopped('redis3')), 5000)));
-  const held = await screen.until(/HELD {2}5 s/);
+  const held = await screen.until(/PAUSED {2}5 s/);
   expect(held).toMatch(/● OK/);
   expect(held).toMatch(/redis3 +running/);
-  expect(held).toMatch(/p go on/);
+  expect(held).toMatch(/p resume/);
   screen.type('p');
   const text = await screen.until(/redis3 +exited 137/);
-  expect(text).not.toMatch(/HELD/);
+  expect(text).not.toMatch(/PAUSED/);
 });
 
 test('sorting by the same column twice reverses the order', async () => {
@@ -82,40 +82,40 @@ test('the palette finds a command by fuzzy search and runs it', async () => {
   screen.type('evnt');
   await screen.until(/: evnt▏/);
   screen.type('\r');
-  await screen.until(/Now: no reason for concern/);
+  await screen.until(/Now: no problems/);
 });
 
 test('help lists the keys and can be searched', async () => {
   const screen = await openScreen();
   screen.type('?');
-  await screen.until(/Everywhere/);
-  screen.type('/hold');
-  const text = await screen.until((shown) => !shown.includes('Next pane'));
-  expect(text).toMatch(/p +Hold what is shown/);
+  await screen.until(/General/);
+  screen.type('/pause');
+  const text = await screen.until((shown) => !shown.includes('next pane'));
+  expect(text).toMatch(/p +Pause/);
 });
 
 test('help opened from a log lists the log keys first', async () => {
   const screen = await openScreen({ logs: fakeLogs() });
   screen.type('?');
-  expect(await screen.until(/Everywhere/)).toMatch(/Keys ─.*\n.*Everywhere/);
+  expect(await screen.until(/General/)).toMatch(/Keys ─.*\n.*General/);
   screen.type('?l');
   await screen.until(/Logs ──/);
   screen.type('?');
-  expect(await screen.until(/In logs/)).toMatch(/Keys ─.*\n.*In logs/);
+  expect(await screen.until(/Close the log/)).toMatch(/Keys ─.*\n.*Logs/);
 });
 
 test('the details of a member show its status, peer reports and container', async () => {
   const screen = await openScreen({ size: [120, 200] });
   screen.type('3j\r');
-  const text = await screen.until(/What others say of it/);
+  const text = await screen.until(/Reported by other members/);
   for (const pattern of [
     /patroni2 ── Patroni/,
-    /through its published port/,
+    /connected via +published port/,
     /patroni1 +leader, running/,
     /in recovery +no/,
     /replication +name +state +sync state/,
     /transactions {2}42\/s/,
-    /What it uses ── ok · answered \d+ ms ago/,
+    /Resource usage ── ok · answered \d+ ms ago/,
   ]) {
     expect(text).toMatch(pattern);
   }
@@ -124,7 +124,7 @@ test('the details of a member show its status, peer reports and container', asyn
 test('the details of a Redis member show what the Sentinels report about it', async () => {
   const screen = await openScreen({ size: [120, 100] });
   screen.type('4\r');
-  expect(await screen.until(/What others say of it/)).toMatch(/sentinel2 +master of paws-redis-master/);
+  expect(await screen.until(/Reported by other members/)).toMatch(/sentinel2 +master of paws-redis-master/);
 });
 
 test('a zoomed pane fills the whole screen', async () => {
@@ -139,7 +139,7 @@ test('a zoomed pane fills the whole screen', async () => {
 test('^R polls all members', async () => {
   const screen = await openScreen();
   screen.type('\x12?');
-  await screen.until(/Everywhere/);
+  await screen.until(/General/);
   expect(screen.calls.refresh).toBe(1);
 });
 
@@ -180,9 +180,9 @@ test('with --read-only, a key that would change the stack shows a message that E
   const screen = await openScreen({ readOnly: true });
   for (const key of ['!', 'x', 'P', 'r']) {
     screen.type(key);
-    await screen.until(/› read-only: nothing can be changed from here/);
+    await screen.until(/› .*read-only mode/);
     screen.type('\x1b');
-    await screen.until((text) => !text.includes('nothing can be changed'));
+    await screen.until((text) => !text.includes('read-only mode'));
   }
 });
 

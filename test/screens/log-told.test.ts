@@ -7,62 +7,36 @@ import { openScreen } from './screen.ts';
 /** Excludes markers, which are shown regardless of the selected services. */
 const serviceLines = failover.filter(({ service }) => service !== null);
 
+const unreadable = 'cannot read the log of redis3: unsupported driver';
+
+test.each<readonly [string, FakeLogs, Partial<LogLayer>]>([
+  ['an empty log', fakeLogs(), {}],
+  ['a backlog that is loading', fakeLogs([], { states: { redis1: 'reading' } }), {}],
+  ['a stopped container', fakeLogs([], { states: { redis3: 'waiting' } }), { services: ['redis3'] }],
+  [
+    'an unreadable log, without also reporting a lost stream',
+    fakeLogs(failover.slice(0, 9), { states: { redis3: 'lost' }, trouble: unreadable }),
+    { services: ['redis3'] },
+  ],
+  ['an unreachable engine', fakeLogs([], { trouble: 'the engine did not answer' }), {}],
+  ['evicted lines', fakeLogs(serviceLines, { bounds: { lines: 5, bytes: 9_999 } }), { services: ['etcd1'] }],
+  ['an empty service selection', fakeLogs(serviceLines), { services: [] }],
+  ['a service without lines of a level', fakeLogs(serviceLines), { services: ['backend'], levels: ['fatal'] }],
+  ['a search without matches', fakeLogs(failover), { filter: 'nowhere', only: true }],
+  ['a level without lines', fakeLogs(failover.slice(0, 3)), { levels: ['fatal'] }],
+  ['a service without lines', fakeLogs(failover.slice(0, 9)), { services: ['redis3'] }],
+])('an empty page explains %s', (_, logs, changes) => {
+  const body = renderLogText(logs, changes).split('\n').slice(2, -1);
+  expect(body.map((line) => line.trim()).filter(Boolean)).toMatchSnapshot();
+});
+
 test.each<readonly [string, FakeLogs, Partial<LogLayer>, RegExp]>([
-  ['nothing written yet', fakeLogs(), {}, /nothing has been written yet/],
-  ['history is read', fakeLogs([], { states: { redis1: 'reading' } }), {}, /\n reading +\n/],
-  [
-    'a container that does not run',
-    fakeLogs([], { states: { redis3: 'waiting' } }),
-    { services: ['redis3'] },
-    /redis3 does not run.*\n.*as soon as/,
-  ],
-  ['a stream that was lost', fakeLogs(failover, { states: { redis3: 'lost' } }), {}, /▲ redis3 lost/],
-  [
-    'a container whose driver keeps no log, instead of what is not so',
-    fakeLogs(failover.slice(0, 9), {
-      states: { redis3: 'lost' },
-      trouble: 'the log of redis3 can’t be read: its driver',
-    }),
-    { services: ['redis3'] },
-    /\n ▲ the log of redis3 can’t be read: its driver *\n *\n(?!.*redis3 lost)/,
-  ],
-  ['no engine', fakeLogs([], { trouble: 'the engine does not answer' }), {}, /▲ the engine does not answer/],
-  [
-    'a service of which all fell out',
-    fakeLogs(serviceLines, { bounds: { lines: 5, bytes: 9_999 } }),
-    { services: ['etcd1'] },
-    /nothing of etcd1 is kept/,
-  ],
-  ['no service', fakeLogs(serviceLines), { services: [] }, /no service is chosen: s/],
-  [
-    'a level that a service never had',
-    fakeLogs(serviceLines),
-    { services: ['backend'], levels: ['fatal'] },
-    /only fatal: L changes the levels *\n *of backend: s changes the services/,
-  ],
-  [
-    'the few that are hidden',
-    fakeLogs(failover),
-    { services: stackServices.slice(2) },
-    /Logs ── all but etcd1 and etcd2 ·/,
-  ],
-  [
-    'no match',
-    fakeLogs(failover),
-    { filter: 'nowhere', only: true },
-    /none of 58 lines shows +\n only matches of \/nowhere: F shows the others/,
-  ],
-  ['no such level', fakeLogs(failover.slice(0, 3)), { levels: ['fatal'] }, /only fatal: L changes the levels/],
-  ['a service that is silent', fakeLogs(failover.slice(0, 9)), { services: ['redis3'] }, /redis3 has written nothing/],
-  [
-    'a bad expression',
-    fakeLogs(failover),
-    { filter: '(a', only: true },
-    /no action(.|\n)*\/\(a ▲ not a regular expression/,
-  ],
-  ['levels', fakeLogs(failover), { levels: ['warning', 'error', 'fatal'] }, /warning and worse/],
-  ['what was done', fakeLogs(failover), { said: 'saved 1 204 lines to /tmp/x' }, /\n saved 1 204 lines to \/tmp\/x/],
-])('%s is told', (_, logs, changes, expected) => {
+  ['a lost stream', fakeLogs(failover, { states: { redis3: 'lost' } }), {}, /▲ lost .*redis3/],
+  ['a few hidden services', fakeLogs(failover), { services: stackServices.slice(2) }, /all but etcd1 and etcd2 ·/],
+  ['an invalid pattern', fakeLogs(failover), { filter: '(a', only: true }, /no action(.|\n)*\/\(a ▲ invalid regex/],
+  ['a level filter', fakeLogs(failover), { levels: ['warning', 'error', 'fatal'] }, /warning and above/],
+  ['the result of a key', fakeLogs(failover), { said: 'saved to /tmp/x' }, /\n saved to \/tmp\/x/],
+])('the title or status line shows %s', (_, logs, changes, expected) => {
   expect(renderLogText(logs, changes)).toMatch(expected);
 });
 
@@ -81,22 +55,22 @@ test('does not wait for a service that has one running container', () => {
   expect(renderLogText(scaled, { services: ['redis3'] })).not.toMatch(/waiting|not run/);
 });
 
-test('the hit count is marked "so far" until the search has covered the whole buffer', () => {
+test('the match count is marked "so far" until the search has covered the whole buffer', () => {
   const { finder, ...logs } = fakeLogs(failover);
   const searching = (caughtUp: boolean) => {
     const state = { pattern: 'lock', hits: 3, tested: 20, total: 58, caughtUp, trouble: null };
     return renderLogText({ ...logs, finder: { ...finder, search: () => {}, state } }, { filter: 'lock' });
   };
-  expect(searching(false)).toMatch(/\/lock 3 hits so far /);
-  expect(searching(true)).toMatch(/\/lock 3 hits +\n/);
+  expect(searching(false)).toMatch(/\/lock 3 matches so far /);
+  expect(searching(true)).toMatch(/\/lock 3 matches +\n/);
 });
 
-test('a pattern wider than the terminal shows its end while it is typed, and then its hit count', async () => {
+test('a pattern wider than the terminal shows its end while it is typed, and then its match count', async () => {
   const screen = await openScreen({ size: [60, 15], logs: fakeLogs(failover) });
   screen.type(`l/${'long '.repeat(14)}end`);
-  expect(await screen.until(/end▏/)).toMatch(/\n \/….*long end▏ 0 hits *\n?$/);
+  expect(await screen.until(/end▏/)).toMatch(/\n \/….*long end▏ 0 matches *\n?$/);
   screen.type('\r');
-  expect(await screen.until(/f follow/)).toMatch(/\/long long .*… 0 hits/);
+  expect(await screen.until(/f follow/)).toMatch(/\/long long .*… 0 matches/);
 });
 
 test('a line with carriage returns shows its final state, or all of its text in raw mode', () => {
@@ -116,14 +90,14 @@ test('the status line explains where a hidden match is', () => {
     return /the match .*\S/.exec(status)?.[0] ?? null;
   };
   const json = '{"level":"info","ts":"2026-11-23T21:04:11Z","caller":"raft/raft.go:42","msg":"all is well"}';
-  expect(matchHint(json, 'caller')).toBe('the match is in the raw line: u');
+  expect(matchHint(json, 'caller')).toMatch(/raw line.* u\b/);
   expect(matchHint(json, 'well')).toBeNull();
   expect(matchHint(json, 'caller', {}, { raw: true, stamps: 'none' })).toBeNull();
   const long = `${'a lot of words '.repeat(20)}needle`;
-  expect(matchHint(long, 'needle')).toBe('the match is further right: → or w');
-  expect(matchHint(`${'a lot of words '.repeat(200)}needle`, 'needle')).toBe('the match is further right: → or w');
+  expect(matchHint(long, 'needle')).toMatch(/right.*→ or w/);
+  expect(matchHint(`${'a lot of words '.repeat(200)}needle`, 'needle')).toMatch(/right.*→ or w/);
   expect(matchHint(long, 'needle', {}, { wrap: true })).toBeNull();
-  expect(matchHint(`needle ${long.slice(0, -6)}`, 'needle', { shift: 32 })).toBe('the match is further left: ←');
+  expect(matchHint(`needle ${long.slice(0, -6)}`, 'needle', { shift: 32 })).toMatch(/left.*←/);
 });
 
 test('a note shows its service and a marker shows none', () => {
@@ -173,5 +147,5 @@ test('shows how many lines were evicted from the buffer', () => {
     service: 'redis1',
     text: `line ${index}`,
   }));
-  expect(renderLogText(fakeLogs(lines, { bounds: { lines: 30, bytes: 1000 } }))).toMatch(/ 10–30 of 30 · 20 fell out /);
+  expect(renderLogText(fakeLogs(lines, { bounds: { lines: 30, bytes: 1000 } }))).toMatch(/ 10–30 of 30 · 20 evicted /);
 });

@@ -26,7 +26,7 @@ async function openAllLogs(logs: FakeLogs, size: readonly [number, number], env 
 }
 
 for (const [columns, rows] of sizes) {
-  test(`all services followed, the newest line last, at ${columns}×${rows}`, async () => {
+  test(`follows all services with the newest line last, at ${columns}×${rows}`, async () => {
     const screen = await openAllLogs(fakeLogs(failover), [columns, rows]);
     const text = screen.text();
     expect(text).toMatch(/following ─+ \d+–58 of 58/);
@@ -36,7 +36,7 @@ for (const [columns, rows] of sizes) {
     await expect(`${text}\n`).toMatchFileSnapshot(`log-following-${columns}x${rows}.txt`);
   });
 
-  test(`going up stops at the line under the cursor, and what comes is counted, at ${columns}×${rows}`, async () => {
+  test(`moving up pauses following and counts new lines, at ${columns}×${rows}`, async () => {
     const logs = fakeLogs(failover);
     const screen = await openAllLogs(logs, [columns, rows]);
     screen.type('kkkkk');
@@ -53,10 +53,10 @@ for (const [columns, rows] of sizes) {
     expect(await screen.until(/services · following/)).toMatch(/request 1203/);
   });
 
-  test(`only what matches, with the lines around it, at ${columns}×${rows}`, async () => {
+  test(`shows only matches and their context, at ${columns}×${rows}`, async () => {
     const screen = await openAllLogs(fakeLogs(failover), [columns, rows]);
     screen.type('/duplicate|wal stream');
-    await screen.until(/3 hits/);
+    await screen.until(/3 matches/);
     screen.type('\r');
     screen.type('F]');
     const text = await screen.until(/only matches ±1/);
@@ -65,7 +65,7 @@ for (const [columns, rows] of sizes) {
     await expect(`${text}\n`).toMatchFileSnapshot(`log-only-${columns}x${rows}.txt`);
   });
 
-  test(`lines that no terminal should be given as they are, at ${columns}×${rows}`, async () => {
+  test(`sanitizes hostile lines, at ${columns}×${rows}`, async () => {
     const screen = await openAllLogs(fakeLogs(hostileLines), [columns, rows]);
     const text = screen.text();
     expect(text).toMatch(/name {4}value {3}unit/);

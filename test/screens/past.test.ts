@@ -49,7 +49,7 @@ const killed = (id: number, ago: number, by: string | null): StackEvent =>
     by,
   });
 const events: readonly StackEvent[] = [
-  eventOf({ id: 1, at: at(40), source: 'etcd', subject: 'etcd2', text: 'etcd2 leads · term 4' }),
+  eventOf({ id: 1, at: at(40), source: 'etcd', subject: 'etcd2', text: 'etcd2 is the leader · term 4' }),
   killed(2, 20, 'drill redis-replica-kill'),
   verdict(3, 20, 'degraded', 'redis is degraded: redis3 is stopped'),
   verdict(4, 12, 'ok', 'redis is ok again'),
@@ -73,7 +73,7 @@ describe('frame snapshots of the history view', () => {
     [80, 24],
     [60, 15],
   ] as const) {
-    test(`the stack as it was, at ${columns}×${rows}`, async () => {
+    test(`an earlier state of the stack, at ${columns}×${rows}`, async () => {
       const screen = await open({ size: [columns, rows] });
       screen.type('[[...');
       const text = await screen.until(/PAST 21:03:54/);
@@ -81,7 +81,7 @@ describe('frame snapshots of the history view', () => {
       await expect(`${text}\n`).toMatchFileSnapshot(`past-${columns}x${rows}.txt`);
     });
 
-    test(`the events of it, at ${columns}×${rows}`, async () => {
+    test(`events and incidents, at ${columns}×${rows}`, async () => {
       const screen = await open({ size: [columns, rows] });
       screen.type('v');
       await screen.until(/Incidents/);
@@ -92,7 +92,7 @@ describe('frame snapshots of the history view', () => {
   test('without UTF-8 and colours, the past is marked by text and inverse video', async () => {
     const screen = await open({ env: { LANG: 'C', NO_COLOR: '1' } });
     screen.type(',');
-    const text = await screen.until(/PAST 21:04:10 +-1 s/);
+    const text = await screen.until(/PAST 21:04:10 +1 s ago/);
     expect(text).not.toMatch(/[^\x20-\x7e\n]/);
     expect(screen.raw()).toContain('\u001b[7m PAST 21:04:10 \u001b[27m');
     await expect(`${text}\n`).toMatchFileSnapshot('past-ascii-120x40.txt');
@@ -102,9 +102,9 @@ describe('frame snapshots of the history view', () => {
 test('steps back and forward by seconds, and returns to the present after the newest snapshot', async () => {
   const screen = await open();
   screen.type(',,,');
-  await screen.until(/PAST 21:04:08 +−3 s/);
+  await screen.until(/PAST 21:04:08 +3 s ago/);
   screen.type('.');
-  await screen.until(/PAST 21:04:09 +−2 s/);
+  await screen.until(/PAST 21:04:09 +2 s ago/);
   screen.type('..');
   await screen.until(/PAST 21:04:11/);
   screen.type('.');
@@ -114,12 +114,12 @@ test('steps back and forward by seconds, and returns to the present after the ne
 test('live updates change only the age shown in the history view, and Esc shows the current state', async () => {
   const screen = await open();
   screen.type('<,');
-  const before = await screen.until(/PAST 21:04:05 +−6 s/);
+  const before = await screen.until(/PAST 21:04:05 +6 s ago/);
   expect(before).toMatch(/redis3 +running/);
   screen.show({ ...latest, ...viewOf(having(healthySnapshot({ at: now + second }), stopped('etcd1'))) });
   screen.pass(2_000);
-  const after = await screen.until(/PAST 21:04:05 +−9 s/);
-  expect(after.replace('−9 s', '−6 s')).toBe(before);
+  const after = await screen.until(/PAST 21:04:05 +9 s ago/);
+  expect(after.replace('9 s ago', '6 s ago')).toBe(before);
   screen.type('\x1b');
   expect(await screen.until(isPresent)).toMatch(/etcd1 +exited/);
 });
@@ -133,10 +133,10 @@ test('jumps by event and by incident, and shows a message when there is none', a
   screen.type('<');
   await screen.until(/PAST 21:03:31/);
   screen.type('<');
-  await screen.until(/there is no event before this/);
+  await screen.until(/no earlier event/);
   screen.type('>');
   const text = await screen.until(/PAST 21:03:51/);
-  expect(text).not.toMatch(/there is no event/);
+  expect(text).not.toMatch(/no earlier event/);
   screen.type(']]');
   await screen.until(isPresent);
 });
@@ -147,7 +147,7 @@ test('shows a message when the start of the retained history is reached', async 
   });
   screen.type(',,');
   await screen.until(/PAST 21:04:10/);
-  await screen.until(/what is kept begins at 21:04:10/);
+  await screen.until(/history starts at 21:04:10/);
 });
 
 test('Enter on an event jumps to its time and closes the list, and on an incident jumps to its start', async () => {
@@ -165,7 +165,7 @@ test('Enter on an event jumps to its time and closes the list, and on an inciden
 test('Esc clears the filter first, then leaves the past, then closes the open layer', async () => {
   const screen = await open();
   screen.type('3\r');
-  await screen.until(/What others say of it/);
+  await screen.until(/Reported by other members/);
   screen.type(',');
   await screen.until(/PAST/);
   screen.type('/role');
@@ -175,7 +175,7 @@ test('Esc clears the filter first, then leaves the past, then closes the open la
   screen.type('\x1b');
   await screen.until((shown) => !/filter role/.test(shown) && shown.includes('PAST'));
   screen.type('\x1b');
-  await screen.until((shown) => isPresent(shown) && /What others say of it/.test(shown));
+  await screen.until((shown) => isPresent(shown) && /Reported by other members/.test(shown));
   screen.type('\x1b');
   await screen.until(/1 ▲ Containers/);
 });
@@ -183,17 +183,17 @@ test('Esc clears the filter first, then leaves the past, then closes the open la
 test('stepping starts from a paused screen, and p in the past returns to the present', async () => {
   const screen = await open();
   screen.type('p');
-  await screen.until(/HELD/);
+  await screen.until(/PAUSED/);
   screen.show({ ...latest, ...viewOf(healthySnapshot({ at: now + 30 * second })) });
-  await screen.until(/HELD +30 s/);
+  await screen.until(/PAUSED +30 s/);
   screen.type(',');
-  expect(await screen.until(/PAST 21:04:10 +−31 s/)).not.toMatch(/HELD/);
+  expect(await screen.until(/PAST 21:04:10 +31 s ago/)).not.toMatch(/PAUSED/);
   screen.type('p');
-  expect(await screen.until(isPresent)).not.toMatch(/HELD/);
+  expect(await screen.until(isPresent)).not.toMatch(/PAUSED/);
 });
 
 describe('commands that change the stack or need live data are refused in the past', () => {
-  const doctor = createDoctor(() => Promise.reject(new Error('nobody asked for it')));
+  const doctor = createDoctor(() => Promise.reject(new Error('the doctor must not run')));
 
   for (const key of ['x', 'r', 'S', 'e', 'E', '!', 'H', 'P', 'D', '\x12']) {
     test(`${JSON.stringify(key)}, with the reason`, async () => {
@@ -202,9 +202,9 @@ describe('commands that change the stack or need live data are refused in the pa
       screen.type(',');
       await screen.until(/PAST 21:04:10/);
       screen.type(key);
-      await screen.until(/this is 21:04:10: Esc returns to now, then press it again/);
+      await screen.until(/viewing 21:04:10; press Esc/);
       screen.type('j');
-      await screen.until((shown) => !/press it again/.test(shown) && shown.includes('PAST'));
+      await screen.until((shown) => !/press Esc/.test(shown) && shown.includes('PAST'));
       expect(screen.calls.refresh).toBe(0);
     });
   }
@@ -216,7 +216,7 @@ describe('commands that change the stack or need live data are refused in the pa
     screen.type(':profiles');
     await screen.until(/: profiles▏/);
     screen.type('\r');
-    await screen.until(/this is 21:04:10: Esc returns to now/);
+    await screen.until(/viewing 21:04:10/);
   });
 
   test('an open menu is closed when jumping to the past', async () => {
@@ -276,11 +276,11 @@ describe('R', () => {
   test('starts and stops a recording, and shows its path, duration and size', async () => {
     const screen = await open({ recording: fakeRecording().recording });
     screen.type('R');
-    await screen.until(/recording to \/home\/me\/2026\.paws: R ends it/);
+    await screen.until(/recording to \/home\/me\/2026\.paws; press R/);
     screen.pass(120_000);
     await screen.until(/● REC 2m 1\.1M/);
     screen.type('R');
-    const text = await screen.until(/recorded to \/home\/me\/2026\.paws/);
+    const text = await screen.until(/saved to \/home\/me\/2026\.paws/);
     expect(text).not.toMatch(/REC/);
   });
 
@@ -292,7 +292,7 @@ describe('R', () => {
     const screen = await open({ recording });
     screen.type('R');
     await screen.until(/● REC/);
-    end('2026.paws is not recorded any more: the disk is full');
+    end('stopped recording to 2026.paws: the disk is full');
     expect(await screen.until(/the disk is full/)).not.toMatch(/● REC/);
   });
 });
@@ -345,7 +345,7 @@ describe('a recording', () => {
         play,
       };
     };
-    return open({ travel, frozen: 'this is a recording: nothing can be changed', ...options });
+    return open({ travel, frozen: 'cannot change the stack in a replay', ...options });
   };
 
   for (const [columns, rows] of [
@@ -353,7 +353,7 @@ describe('a recording', () => {
     [80, 24],
     [60, 15],
   ] as const) {
-    test(`is told from the stack, at ${columns}×${rows}`, async () => {
+    test(`is distinguishable from the live view, at ${columns}×${rows}`, async () => {
       const screen = await recorded({ size: [columns, rows] });
       expect(screen.text()).toMatch(/REPLAY/);
       await expect(`${screen.text()}\n`).toMatchFileSnapshot(`replay-${columns}x${rows}.txt`);
@@ -368,13 +368,13 @@ describe('a recording', () => {
     screen.type('{');
     await screen.until(/2x/);
     screen.type('p');
-    await screen.until(/REPLAY friday\.paws +stopped/);
+    await screen.until(/REPLAY friday\.paws +paused/);
     screen.type('p.');
-    await screen.until(/stopped.* 21:03:52/);
+    await screen.until(/paused.* 21:03:52/);
     screen.type('v');
     await screen.until(/At 21:03:52/);
     screen.type('\x1b');
-    await screen.until((shown) => !/At 21:03:52/.test(shown) && /stopped.* 21:03:52/.test(shown));
+    await screen.until((shown) => !/At 21:03:52/.test(shown) && /paused.* 21:03:52/.test(shown));
     screen.type('v');
     await screen.until(/At 21:03:52/);
     screen.type('\r');
@@ -393,29 +393,29 @@ describe('a recording', () => {
   });
 
   for (const [key, why] of [
-    ['x', 'nothing can be changed'],
-    ['!', 'nothing can be changed'],
-    ['P', 'nothing can be changed'],
-    ['H', 'nothing can be changed'],
-    ['e', 'nothing can be changed'],
-    ['r', 'nothing can be changed'],
-    ['l', 'it holds no logs'],
-    ['o', 'there is nothing to connect to'],
-    ['D', 'there is no machine to examine'],
-    ['\x12', 'there is nobody to ask'],
-    ['R', 'this is a recording already'],
+    ['x', 'change the stack'],
+    ['!', 'change the stack'],
+    ['P', 'change the stack'],
+    ['H', 'change the stack'],
+    ['e', 'change the stack'],
+    ['r', 'change the stack'],
+    ['l', 'logs'],
+    ['o', 'connection strings'],
+    ['D', 'doctor'],
+    ['\x12', 'poll'],
+    ['R', 'cannot record'],
   ] as const) {
-    test(`${JSON.stringify(key)} is there and says why it does nothing`, async () => {
+    test(`${JSON.stringify(key)} explains why it is unavailable`, async () => {
       const screen = await recorded();
       screen.type(key);
-      await screen.until(new RegExp(`this is a recording.*${why.replace('this is a recording', '')}`));
+      await screen.until(new RegExp(`› .*${why}.* replay`));
     });
   }
 
   test('shows a problem with the recording when it opens, and a playback error each time it occurs', async () => {
-    const playState = { trouble: { text: 'its last 12 bytes are left out' } };
+    const playState = { trouble: { text: 'its last 12 bytes were ignored' } };
     const screen = await recorded({}, playState);
-    await screen.until(/its last 12 bytes are left out/);
+    await screen.until(/its last 12 bytes were ignored/);
     for (const _ of [1, 2]) {
       screen.type('j');
       await screen.until((shown) => !/its last 12 bytes|it was shortened/.test(shown));
@@ -428,6 +428,6 @@ describe('a recording', () => {
   test('help lists the history keys first', async () => {
     const screen = await recorded();
     screen.type('?');
-    expect(await screen.until(/In the past/)).toMatch(/Keys ─.*\n.*In the past/);
+    expect(await screen.until(/History and replay/)).toMatch(/Keys ─.*\n.*History and replay/);
   });
 });

@@ -37,7 +37,7 @@ function fakeSessions(state: SessionsState | null) {
     sessions: {
       latest,
       whole: async ({ query }: SessionRow) => `${query} -- and the rest`,
-      explain: () => Promise.reject(new Error('it has left')),
+      explain: () => Promise.reject(new Error('the session has ended')),
       watch() {
         watching += 1;
         if (state !== null) setImmediate(() => latest.publish(state));
@@ -55,13 +55,13 @@ for (const [columns, rows] of [
   [80, 24],
   [60, 15],
 ] as const) {
-  test(`sessions: who holds up whom, at ${columns}×${rows}`, async () => {
+  test(`the blocking tree of sessions, at ${columns}×${rows}`, async () => {
     const { sessions } = fakeSessions({ rows: queue, unread: [] });
     const screen = await openScreen({ size: [columns, rows], sessions });
     screen.type('Q');
-    const text = await screen.until(/3 held up/);
+    const text = await screen.until(/3 blocked/);
     expect(text).toMatch(/812 .*\n.*└ 830 .*\n.* └ 841 /);
-    expect(text).toContain('holds up   3 sessions');
+    expect(text).toContain('blocks     3 sessions');
     await expect(`${text}\n`).toMatchFileSnapshot(`sessions-${columns}x${rows}.txt`);
   });
 }
@@ -71,15 +71,15 @@ test('sessions are polled only while visible, and the selection follows its sess
   const screen = await openScreen({ sessions });
   expect(watching()).toBe(0);
   screen.type('Q');
-  await screen.until(/3 held up/);
+  await screen.until(/3 blocked/);
   expect(watching()).toBe(1);
   screen.type('j');
   await screen.until(/session 830/);
   sessions.latest.publish({
     rows: queue.filter(({ id }) => id !== '812').toReversed(),
-    unread: ['patroni3 does not answer'],
+    unread: ['patroni3 did not answer'],
   });
-  expect(await screen.until(/patroni3 does not answer/)).toMatch(/session 830/);
+  expect(await screen.until(/patroni3 did not answer/)).toMatch(/session 830/);
   screen.type('/192.0');
   expect(await screen.until(/192\.0▏|filter 192/)).toMatch(/session 790/);
   screen.type('\r');
@@ -103,7 +103,7 @@ test('x previews ending the selected session and asks for confirmation', async (
   const actions = fakeActions();
   const screen = await openScreen({ sessions, actions: { ...actions, list: () => [endSession] } });
   screen.type('Q');
-  await screen.until(/3 held up/);
+  await screen.until(/3 blocked/);
   screen.type('jx');
   const text = await screen.until(/› restart it/);
   expect(text).toMatch(/End a session ── patroni2/);
@@ -114,15 +114,15 @@ test('x previews ending the selected session and asks for confirmation', async (
 test('sorting flattens the tree, a filter shows only blockers, and a session can be opened and explained', async () => {
   const screen = await openScreen({ sessions: fakeSessions({ rows: queue, unread: [] }).sessions });
   screen.type('Q');
-  await screen.until(/3 held up/);
+  await screen.until(/3 blocked/);
   screen.type('s');
   await screen.until(/Sort Sessions by/);
   screen.type('sssssss\r');
-  expect(await screen.until(/↓FOR/)).toMatch(/│ 700 .*\n│ 812 .*\n│ 830 /);
+  expect(await screen.until(/↓TIME/)).toMatch(/│ 700 .*\n│ 812 .*\n│ 830 /);
   screen.type('aaa');
   expect((await screen.until(/only blocking/)).match(/^│ \d+/gm)).toEqual(['│ 812', '│ 830']);
   screen.type('\r');
   await screen.until(/update accounts +│\n│ +set balance .* -- and the rest/);
   screen.type('e');
-  await screen.until(/plan +none: it has left/);
+  await screen.until(/plan +not available: the session has ended/);
 });

@@ -28,8 +28,8 @@ const view = { ...viewOf(having(healthySnapshot(), stopped('redis3')), events), 
 
 const state: UiState = { ...initialState, travel: true, logs: true };
 const past: UiState = { ...state, past: now };
-const replay: UiState = { ...state, replay: true, frozen: 'this is a recording: nothing can be changed' };
-const note = `recording to /home/somebody/${'folder/'.repeat(30)}2026.paws: R ends it`;
+const replay: UiState = { ...state, replay: true, frozen: 'cannot change the stack in a replay' };
+const note = `recording to /home/somebody/${'folder/'.repeat(30)}2026.paws; press R to stop`;
 const layers = [[], [{ kind: 'events', top: Infinity, filter: '' }], [{ kind: 'help', top: 0, filter: '' }]] as const;
 const range = { from: now - 90 * minute, to: now + minute };
 const recorded = { since: now - minute, bytes: 123_456_789 };
@@ -68,7 +68,7 @@ const sizes = [
 ] as const;
 
 for (const [columns, rows] of sizes) {
-  test(`every line is as wide as the terminal, in the past, in a recording, while one is made: ${columns}×${rows}`, () => {
+  test(`every line is as wide as the terminal in history, in a replay and while recording: ${columns}×${rows}`, () => {
     for (const theme of themes) {
       for (const time of times) {
         for (const over of layers) {
@@ -81,7 +81,7 @@ for (const [columns, rows] of sizes) {
     }
   });
 
-  test(`that it is not now that shows is said before all else but the verdict: ${columns}×${rows}`, () => {
+  test(`the PAST or REPLAY indicator is always shown next to the verdict: ${columns}×${rows}`, () => {
     const theme = themeFor({ LANG: 'C.UTF-8', NO_COLOR: '1' });
     for (const time of times.slice(0, 5)) {
       const [header] = draw({ ...bare, columns, rows, theme, ...time }).lines;
@@ -93,8 +93,8 @@ for (const [columns, rows] of sizes) {
 
 test.each([
   [{ moves: true, speed: 4 }, / REPLAY demo +4x +1 h 30 min|REPLAY demo.*4x/],
-  [{ speed: 1 }, /REPLAY demo +stopped +1h 30m of 1h 31m/],
-  [{ speed: 8 }, /REPLAY demo +stopped 8x/],
+  [{ speed: 1 }, /REPLAY demo +paused +1h 30m of 1h 31m/],
+  [{ speed: 8 }, /REPLAY demo +paused 8x/],
   [{ speed: 1, at: range.to }, /REPLAY demo +ended/],
 ])('the header shows whether a replay is playing, its speed and whether it has ended: %o', (playback, expected) => {
   const at = { ...play, name: 'demo', ...playback };

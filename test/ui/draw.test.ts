@@ -54,7 +54,7 @@ const events: readonly StackEvent[] = Array.from({ length: 90 }, (_, id) =>
 const views: Record<string, StackView | null> = {
   nothing: null,
   healthy: viewOf(base, events),
-  troubled: viewOf(
+  unhealthy: viewOf(
     having(base, stopped('redis3'), silent('etcd1', 2000), paused('patroni3'), missing('sentinel2')),
     events,
   ),
@@ -155,7 +155,7 @@ for (const [what, view] of Object.entries(views)) {
 }
 
 for (const [what, shown] of Object.entries(drillProgress)) {
-  test(`likewise everything of drills: ${what}`, { timeout: 30_000 }, () => {
+  test(`every line is as wide as the terminal on all drill screens: ${what}`, { timeout: 30_000 }, () => {
     const drills = { plans: () => [plan(), odd, cascade], progress: shown, journal: [unhealedEntry] };
     for (const columns of [59, 60, 76, 80, 100, 120, 233]) {
       for (const rows of [15, 24, 60]) {
@@ -183,7 +183,7 @@ test('every line is as wide as the terminal on all log screens', { timeout: 30_0
   const long = `/tmp/${'路径/'.repeat(100)}a.log`;
   const logStates: Record<string, UiState> = {
     typing: log,
-    told: withLogMessage({ ...log, typing: false }, `saved 12 lines to ${long}`),
+    message: withLogMessage({ ...log, typing: false }, `saved 12 lines to ${long}`),
     wrapped: { ...log, typing: false, logLook: { ...log.logLook, wrap: true, stamps: 'full' } },
     levels: over({ kind: 'log-levels', index: 2, changed: false }),
     services: over({ kind: 'log-services', index: 40, changed: true }),

@@ -36,24 +36,25 @@ test('every fault is described in a sentence that names the member and its conta
 });
 
 test('tolerance use is counted per member, and exceeding the tolerance is reported', () => {
-  expect(toleranceText(plan())).toBe('pg −0');
-  expect(toleranceText(plan({ fault: { kind: 'patroni-switchover' } }))).toBe('pg −1');
-  expect(toleranceText(cascade)).toBe('etcd −0  pg −0  redis −1');
+  expect(toleranceText(plan())).toBe('pg 0');
+  expect(toleranceText(plan({ fault: { kind: 'patroni-switchover' } }))).toBe('pg 1');
+  expect(toleranceText(cascade)).toBe('etcd 0  pg 0  redis 1');
   expect(toleranceText(quorumLoss)).toBe('etcd ✖');
-  expect(toleranceSentences(quorumLoss)).toEqual(['etcd can lose 1 more, and this takes 2: past that on purpose']);
-  expect(toleranceSentences(plan({ tolerance: { patroni: 0 } }))).toEqual([
-    'Patroni can lose 0 more, and this takes 1: past that',
-  ]);
+  const plans = [
+    plan(),
+    plan({ fault: { kind: 'patroni-switchover' } }),
+    quorumLoss,
+    plan({ tolerance: { patroni: 0 } }),
+  ];
+  expect(plans.flatMap(toleranceSentences)).toMatchSnapshot();
   const twice = plan().breaks.flatMap((each) => [each, { ...each, fault: { kind: 'pause' } as const }]);
-  expect(toleranceText(plan({ breaks: twice }))).toBe('pg −0');
+  expect(toleranceText(plan({ breaks: twice }))).toBe('pg 0');
 });
 
 test('describes when the fault is healed', () => {
   const of = (hold: 'recovered' | 'none' | { ms: number }) =>
     describeHealing({ ...plan().drill, hold }, plan().predictions);
-  expect(of('recovered')).toMatch(/as soon as writes go on, at the latest after 60 s/);
-  expect(of({ ms: 30_000 })).toMatch(/after 30 s/);
-  expect(of('none')).toMatch(/Nothing has to be mended/);
+  expect([of('recovered'), of({ ms: 30_000 }), of('none')]).toMatchSnapshot();
 });
 
 test('summarizes the faults and their targets', () => {

@@ -60,7 +60,7 @@ function press(bytes: string): Promise<readonly string[]> {
 
 for (const binding of bindings as readonly Binding[]) {
   for (const chord of binding.chords) {
-    test(`${chord} in ${binding.scope} is ${binding.id}, through the bytes a terminal sends`, async () => {
+    test(`${chord} in ${binding.scope} is ${binding.id}, when sent as terminal bytes`, async () => {
       const [received] = await press(bytesOf(chord));
       expect(received).toBe(chord);
       const resolved = resolveChord(chord, [binding.scope]);

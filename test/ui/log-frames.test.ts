@@ -27,14 +27,14 @@ test('status queries are sent only after log frames', async () => {
   await screen.until(/Containers ──/);
   // Once the next frame is on screen, the query after the last log frame has been written.
   screen.type('?');
-  await screen.until(/Everywhere/);
+  await screen.until(/General/);
   const before = asked();
   screen.type('?');
   await screen.until(/Containers ──/);
   screen.type('jjk');
   screen.show(viewOf());
   screen.type('?');
-  await screen.until(/Everywhere/);
+  await screen.until(/General/);
   expect(asked()).toBe(before);
 });
 
@@ -98,6 +98,6 @@ test('a search result is drawn as soon as it arrives', async () => {
   await expect.poll(() => listeners.size).toBe(1);
   caughtUp = true;
   for (const listener of listeners) listener();
-  await screen.until(/1 hit/);
+  await screen.until(/1 match/);
   expect(listeners.size).toBe(0);
 });

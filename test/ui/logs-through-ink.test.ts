@@ -90,16 +90,16 @@ test('the jump to a time keeps adjusting while the backlog is being read', async
   screen.pass(1_000);
   await screen.until(/nearer still/);
   screen.type('c');
-  await screen.until(/copied the line/);
+  await screen.until(/copied 1 line/);
   expect(screen.raw()).toContain(Buffer.from('nearer still').toString('base64'));
 });
 
-test('hits are counted while a search is typed, and an invalid pattern shows an error immediately', async () => {
+test('matches are counted while a search is typed, and an invalid pattern shows an error immediately', async () => {
   const { logs, screen } = await openWithLogs();
   screen.type('lsa\r/leader(');
-  await screen.until(/\/leader\(▏.*not a regular expression/);
+  await screen.until(/\/leader\(▏.*invalid regex/);
   screen.type('\x7f');
-  await screen.until(/\/leader▏ 29 hits/);
+  await screen.until(/\/leader▏ 29 matches/);
   expect(logs.finder.state?.pattern).toBe('leader');
   screen.type('\rn');
   await screen.until(/paused/);
@@ -113,9 +113,9 @@ test('the footer shows only the keys that are currently enabled', async () => {
   expect(screen.text()).not.toMatch(/F only matches/);
   screen.type('l');
   const plain = await screen.until(/f follow/);
-  expect(plain).not.toMatch(/next, previous|context/);
+  expect(plain).not.toMatch(/next\/previous|context/);
   screen.type('/x\r');
-  await screen.until(/nN next, previous.*F only matches/);
+  await screen.until(/nN next\/previous.*F only matches/);
   screen.type('F');
   await screen.until(/\[\] context/);
 });
@@ -138,10 +138,10 @@ test('^S saves the shown lines to a file and reports its path', async () => {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const { screen } = await openWithLogs(numbered(50));
   screen.type('l/line 4\rF\x13');
-  const saveDialog = await screen.until(/Save all lines that are shown/);
+  const saveDialog = await screen.until(/Save all shown lines/);
   expect(saveDialog).toMatch(/paws-logs-20260115-210411\.log▏/);
   screen.type(`\x15${folder}/none/a.log\r`);
-  await screen.until(/not saved: there is no folder/);
+  await screen.until(/directory .*none not found/);
   screen.type(`W\x15${folder}/a.json\r`);
   await screen.until(/saved 11 lines to/);
   const texts = readFileSync(join(folder, 'a.json'), 'utf8')
@@ -154,11 +154,11 @@ test('^S saves the shown lines to a file and reports its path', async () => {
 test('an invalid time shows an error in the prompt', async () => {
   const { screen } = await openWithLogs(numbered(50));
   screen.type('lT25:00\r');
-  await screen.until(/✖ a time is 21:04/);
+  await screen.until(/✖ invalid time/);
   screen.type('\x1521:03:11.200\r');
   await screen.until(/paused/);
   screen.type('c');
-  await screen.until(/copied the line/);
+  await screen.until(/copied 1 line/);
   expect(screen.raw()).toContain(Buffer.from('line 20.').toString('base64'));
 });
 
@@ -190,7 +190,7 @@ test('input that arrives while the first log is loading is queued and keeps its 
   screen.show(viewOf(healthySnapshot(), events));
   expect(await screen.until(/the leader key was read/)).toMatch(/Containers ──/);
   made.resolve(fakeLogs(failover));
-  await screen.until(/Everywhere/);
+  await screen.until(/General/);
   screen.type('?');
   expect(await screen.until(/Logs ── etcd1 · paused/)).toMatch(/\/leader/);
 });
@@ -213,6 +213,6 @@ test('a failure to load logs is shown, and the next key press retries', async ()
 test('without logs, their keys do nothing and the help does not mention them', async () => {
   const screen = await openScreen();
   screen.type('l?');
-  const help = await screen.until(/Everywhere/);
+  const help = await screen.until(/General/);
   expect(help).not.toMatch(/logs/);
 });

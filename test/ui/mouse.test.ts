@@ -91,7 +91,7 @@ function beginning(lines: readonly string[], row: number): string | undefined {
 }
 
 for (const [name, state] of Object.entries(states)) {
-  test(`${name}: a click selects what is drawn under it, and does nothing else`, () => {
+  test(`${name}: a click only selects the item under the pointer`, () => {
     const sizes = [
       [120, 40],
       [80, 24],

@@ -90,7 +90,7 @@ describe('Esc steps back', () => {
     expect(press(state, { ui: 'back' }).ended).toBe(false);
   });
 
-  test('releases a held screen after clearing the filter and before closing a layer', () => {
+  test('resumes a paused screen after clearing the filter and before closing a layer', () => {
     let state = insertText(press(initialState, { ui: 'hold' }, { ui: 'help' }, { ui: 'filter' }), 'x');
     state = press(state, { ui: 'back' }, { ui: 'back' });
     expect([filterOf(state), state.holding, isIntentEnabled(state, { ui: 'back' })]).toEqual(['', true, true]);

@@ -13,7 +13,7 @@ const line = (path: string, value: unknown, kind: Parameters<typeof describeFiel
 test('a metric field uses the label and format of its graph', () => {
   expect(line('cpuPercent', 3.876, 'containers')).toBe('cpu: 3.9 %');
   expect(line('memoryBytes', 25_439_693, 'containers')).toBe('memory: 24M');
-  expect(line('memoryBytes', 1_200_000, 'redis')).toBe('data: 1.1M');
+  expect(line('memoryBytes', 1_200_000, 'redis')).toBe('used memory: 1.1M');
   expect(line('receivedBytesPerSecond', 2_574, 'containers')).toBe('received: 2.5k/s');
   expect(line('tps', 41.3, 'patroni')).toBe('transactions: 41/s');
 });
@@ -58,9 +58,9 @@ test('lists of flat objects become tables, and nested objects get one block each
     { address: 'b:2', lagBytes: 2048 },
   ];
   const value = { id: 7, nested: { deep: true }, masters: [{ name: 'paws', peers }] };
-  expect(blocksFor('Says', value, { now, kind: null, note: 'ok' })).toEqual([
+  expect(blocksFor('Status', value, { now, kind: null, note: 'ok' })).toEqual([
     {
-      title: 'Says',
+      title: 'Status',
       note: 'ok',
       entries: [
         ['id', '7'],
@@ -68,7 +68,7 @@ test('lists of flat objects become tables, and nested objects get one block each
       ],
     },
     {
-      title: 'Says · masters · paws',
+      title: 'Status · masters · paws',
       entries: [
         ['name', 'paws'],
         {

@@ -35,7 +35,8 @@ export function actionsMenu(layer: MenuLayer, offers: readonly ActionOffer[], mo
     ];
     const summary = profileSummary(offer, model);
     const isDescribed = offer.why === null || (summary !== null && isRunningProfile(offer, model));
-    const description = sanitizeText(isDescribed ? (summary ?? offer.action.does) : `unavailable: ${offer.why}`);
+    const reason = `${model.columns < 76 ? '✖' : 'unavailable:'} ${offer.why}`;
+    const description = sanitizeText(isDescribed ? (summary ?? offer.action.does) : reason);
     return [[...before, span(truncateEnd(description, inner - spansWidth([...before, ...end]) - 1), 'faint')], end];
   });
   const menuLines = room - selectedDetails.length - (layer.note === null ? 0 : 1);
@@ -81,10 +82,10 @@ function profileSummary({ action }: ActionOffer, { view }: ScreenModel): string 
   return `${amount}, ${missing === services.length ? 'all' : missing} to start`;
 }
 
-/** The badge at the end of an entry, which marks the running profile or a destructive action. */
+/** The badge at the end of an entry, which marks the running profile or an available destructive action. */
 function badgeOf(offer: ActionOffer, model: ScreenModel): Spans {
   if (isRunningProfile(offer, model)) return [span('●', 'good'), span(' active')];
-  return offer.action.danger === 'destroys' ? [span('destructive', 'strong')] : [];
+  return offer.action.danger === 'destroys' && offer.why === null ? [span('destructive', 'strong')] : [];
 }
 
 const isRunningProfile = ({ action }: ActionOffer, { view }: ScreenModel): boolean =>

@@ -69,7 +69,7 @@ function systemFacts(result: SystemResult, verdictReason: string): readonly Fact
 }
 
 function downtimeFact({ outageMs, predicted, asPredicted, targetMs, failures }: SystemResult): Fact {
-  const expectation = `(predicted ${range(predicted)}, target ${formatTimeLimit(targetMs)})`;
+  const expectation = `(expected ${range(predicted)}, target ${formatTimeLimit(targetMs)})`;
   if (outageMs === null) return inconclusiveFact(`downtime (RTO): unknown ${expectation}`);
   const comparison = asPredicted === null ? '' : asPredicted ? ', as predicted' : ', not as predicted';
   // A deliberate outage that lasts until the fault is healed exceeds the target but is not a failure.

@@ -94,7 +94,7 @@ export const toleranceSentences = (plan: DrillPlan): readonly string[] =>
   toleranceLeft(plan).map(({ system, now, taken }) => {
     const before = `${systemTitle(system)} can lose ${plural(now, 'member')}`;
     if (taken === 0) return `${before}; this drill takes none down`;
-    if (taken <= now) return `${before} now and ${now - taken} during the drill`;
+    if (taken <= now) return `${systemTitle(system)} can lose ${now} now and ${now - taken} during the drill`;
     return `${before}, but this drill ${plan.drill.beyondTolerance ? 'deliberately ' : ''}takes down ${taken}`;
   });
 

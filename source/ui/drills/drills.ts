@@ -66,7 +66,7 @@ const systemText = (plan: DrillPlan): string => {
 const columns: readonly Column<DrillPlan>[] = [
   leftAlignedColumn('system', 'SYSTEM', 8, 4, { cell: systemText }),
   leftAlignedColumn('drill', 'DRILL', 12, 9, { grows: { by: 'content', max: 20 }, cell: ({ drill }) => drill.label }),
-  leftAlignedColumn('target', 'TARGET', 10, 8, {
+  leftAlignedColumn('target', 'TARGET', 12, 8, {
     grows: { by: 'room', max: 30 },
     cell: (plan) => targetNames(plan) || '–',
   }),

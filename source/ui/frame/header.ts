@@ -65,7 +65,7 @@ export function headerLine(view: StackView | null, options: HeaderOptions, theme
       [long, shared].map((text) => ({ left: [verdict, label, text], right })),
     ),
     ...[tolerance, toleranceWordings(report, 'unhealthy'), [[]]].flatMap((wordings) =>
-      endings.flatMap((right) => wordings.map((text) => ({ left: [verdict, text], right }))),
+      endings.flatMap((right) => wordings.map((text) => ({ left: [joinSpans([verdict, text], '  ')], right }))),
     ),
   ];
   const fits = ({ left, right }: (typeof candidates)[number]) =>
@@ -139,8 +139,9 @@ export function verdictReasonsOf(view: StackView, now: number): readonly Reason[
     engine.version === null
       ? `retrying: ${engine.error ?? 'the container engine has not answered yet'}`
       : `lost the engine connection ${duration(lost)} ago, reconnecting${why}`;
+  const code = engine.version === null ? 'engine.unavailable' : 'engine.disconnected';
   return [
-    { system: 'engine', code: 'engine.unreachable', level: 'unknown', text },
+    { system: 'engine', code, level: 'unknown', text },
     ...verdict.reasons.filter((reason) => reason.system !== 'engine'),
   ];
 }

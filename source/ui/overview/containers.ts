@@ -149,7 +149,7 @@ const columnsFor = ({ report, history }: StackView): readonly Column<Row>[] => [
   rightAlignedColumn('up', 'UP', 4, 60, numeric('uptimeMs', age)),
   rightAlignedColumn('limit', 'LIMIT', 5, 20, numeric('memoryLimitBytes', limitCell)),
   rightAlignedColumn('memory', 'MEM', 5, 70, numeric('memoryBytes', memoryCell)),
-  rightAlignedColumn('spark', 'CPU 5 MIN', 15, 50, {
+  rightAlignedColumn('spark', 'CPU 5 MIN', 11, 50, {
     grows: { by: 'room', max: 60 },
     cell: (row, columns) => sparkline(history.series(`cpu:${containerKeyOf(row)}`), fiveMinutePoints, columns, 10),
   }),

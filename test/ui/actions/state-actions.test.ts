@@ -92,7 +92,7 @@ test('text input is active only in filterable menus, prompts and dialogs that re
     'palette',
     'confirm',
     'actions',
-    'action-ask',
+    'action-input',
   ]);
   expect(inner({ ...dialog, action: remove })).toBe('text');
   expect(inner({ ...dialog, action: remove, preview: null })).toBe('text');
@@ -123,9 +123,13 @@ test('actions are offered by scope and system, and for several targets only if t
 test('an action skips the targets it is unavailable for, and gives the reason if none remains', () => {
   const view = viewOf(having(healthySnapshot(), stopped('etcd2')));
   const both = offerOf(restart, [target('etcd1'), target('etcd2')], view);
-  expect(both).toMatchObject({ targets: [{ name: 'etcd1' }], why: null, without: [{ why: 'it does not run' }] });
-  expect(offerOf(restart, [target('etcd2')], view)).toMatchObject({ why: 'it does not run', without: [] });
-  expect(offerOf(reinitialise, [target('patroni2')], healthyView)).toMatchObject({ why: 'it leads' });
+  expect(both).toMatchObject({
+    targets: [{ name: 'etcd1' }],
+    why: null,
+    without: [{ why: 'the container is not running' }],
+  });
+  expect(offerOf(restart, [target('etcd2')], view)).toMatchObject({ why: 'the container is not running', without: [] });
+  expect(offerOf(reinitialise, [target('patroni2')], healthyView)).toMatchObject({ why: 'the member is the leader' });
 });
 
 test('cluster and stack actions use the name of the cluster or stack as their target', () => {

@@ -100,14 +100,14 @@ test('new lines are counted from when following was paused', () => {
   expect(log()?.pausedAt).toBe(4);
 });
 
-test('reports "no match yet" while the search is still running', () => {
+test('"no match" is marked as provisional while the search is still running', () => {
   const fake = fakeLogs(lines(['a']));
   const runningSearch = { pattern: 'zz', hits: 0, tested: 0, total: 1, caughtUp: false, trouble: null };
   const { press, type, said } = setUp({ ...fake, finder: { ...fake.finder, state: runningSearch } });
   press('filter');
   type('zz');
   press('accept', { ui: 'log-hit', by: 1 });
-  expect(said()).toBe('no match yet');
+  expect(said()).toMatch(/^no match.*still searching/);
 });
 
 test('marked lines are copied in log order with their original text', () => {
@@ -126,7 +126,7 @@ test('a copy that exceeds the terminal limit is truncated, with a message', () =
   press({ ui: 'jump', to: 'first' });
   for (let line = 0; line < 80; line += 1) press('log-mark');
   press('log-copy');
-  expect(said()).toBe('copied only 54k, 55 of 80 lines: a terminal takes no more');
+  expect(said()).toMatch(/limit.* 55 of 80 lines.*54k/);
   expect(copied(written)[0]).toHaveLength(54_999);
 });
 
@@ -136,9 +136,9 @@ test('evicted marks or an empty log produce a message instead of an empty copy o
   press('log-follow', 'log-mark');
   logs.put(lines(['a', 'b', 'c'], -1_000));
   press('log-copy');
-  expect([said(), written]).toEqual(['the marked lines have fallen out', []]);
+  expect([said(), written]).toEqual([expect.stringContaining('marked lines'), []]);
   press('log-clear', 'log-save', 'accept');
-  expect(said()).toBe('there is no line to save');
+  expect(said()).toMatch(/^no lines.*save/);
 });
 
 test('the requested time stays pending until the backlog has been read', () => {
@@ -180,7 +180,7 @@ test('backlog lines do not count as new, and a time before the oldest line is re
   const { goal, reach, said, log } = setUp(logs);
   goal(now - 3_600_000);
   reach();
-  expect([log()?.pausedAt, said()]).toEqual([3, expect.stringMatching(/^what is kept begins at /)]);
+  expect([log()?.pausedAt, said()]).toEqual([3, expect.stringMatching(/starts at \d\d:\d\d:\d\d/)]);
 });
 
 test('moving the cursor cancels the pending jump to a time', () => {

@@ -61,9 +61,9 @@ test('notifies once when the verdict changes, and again when it returns to ok', 
   pass(60_000);
   show(broken);
   show(broken);
-  expect(written).toEqual([
-    '\x1b]9;paws: degraded: redis3 (replica) is stopped (exit 137); the cluster still tolerates 1 more\x07',
-  ]);
+  const [reason] = broken.report.verdict.reasons;
+  expect(reason?.member).toBe('redis3');
+  expect(written).toEqual([`\x1b]9;paws: degraded: ${reason?.text}\x07`]);
   pass(60_000);
   show(ok);
   expect(written.slice(1)).toEqual(['\x1b]9;paws: ok\x07']);
@@ -116,7 +116,9 @@ test('closing removes the listener and the timer', () => {
 });
 
 test('control characters in untrusted text never reach the terminal', () => {
-  const reasons = [{ system: 'redis', level: 'down', text: 'a\x1b]0;b\x07\u009cc; d\n' }] as const;
+  const reasons = [
+    { system: 'redis', code: 'redis.no-master', level: 'down', text: 'a\x1b]0;b\x07\u009cc; d\n' },
+  ] as const;
   const nasty = { ...ok, report: { ...ok.report, stack: 'p\x1bq', verdict: { level: 'down' as const, reasons } } };
   const text = noticeText(nasty);
   expect(text).not.toMatch(/\p{Control}/u);
