@@ -1,5 +1,5 @@
 import { StackError, toProblem } from '../base/errors.ts';
-import type { StackEvent } from '../base/events.ts';
+import type { EventCode, StackEvent } from '../base/events.ts';
 import { sanitizeLine } from '../base/format.ts';
 import { createStore } from '../monitor/store.ts';
 import { namesOf } from '../systems/kit/actions/targets.ts';
@@ -24,7 +24,7 @@ export type ActionsOptions = {
     text: string,
     subject: string | null,
     level: StackEvent['level'],
-    code: string,
+    code: EventCode,
     ends?: string,
   ) => void;
   /** Epoch ms. */

@@ -12,7 +12,8 @@ export function requireContainerState(states: readonly ContainerState[]) {
   return (target: Target, seen: StackState): string | null => {
     const state = containerRow(target, seen)?.state ?? 'missing';
     if (states.includes(state)) return null;
-    return state === 'missing' ? 'the container is missing; recreate it' : `the container is ${state}`;
+    if (state === 'missing') return 'the container is missing; recreate it';
+    return `the container is ${state === 'exited' ? 'stopped' : state}`;
   };
 }
 

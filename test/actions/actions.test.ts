@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { createActions } from '../../source/actions/actions.ts';
 import { previewOf } from '../../source/systems/kit/preview.ts';
 import type { Action, ActionController, ActionProgress, ActionRunContext } from '../../source/systems/kit/types.ts';
+import { errorWith } from '../engine/error-with.ts';
 import { having, healthySnapshot, stopped } from '../helpers/snapshots.ts';
 import { fakeActionDependencies, serviceTarget } from './fake-means.ts';
 
@@ -9,7 +10,8 @@ import { fakeActionDependencies, serviceTarget } from './fake-means.ts';
 function setUpAction({ obstacle = null as string | null } = {}) {
   const world = fakeActionDependencies(healthySnapshot());
   const release = Promise.withResolvers<string>();
-  const told: string[] = [];
+  const timeline: string[] = [];
+  const endedActions: string[] = [];
   const action: Action = {
     id: 'test.act',
     label: 'Act',
@@ -21,9 +23,9 @@ function setUpAction({ obstacle = null as string | null } = {}) {
     ask: null,
     unavailable: () => null,
     preview: async ({ seen }) =>
-      previewOf({ effects: [`${seen.report.patroni?.leader} leads`], literal: ['POST /act'] }),
+      previewOf({ effects: [`${seen.report.patroni?.leader} is the leader`], literal: ['POST /act'] }),
     run: ({ say, signal }: ActionRunContext) => {
-      say('begun');
+      say('first step');
       signal.addEventListener('abort', () => release.reject(signal.reason));
       return release.promise;
     },
@@ -37,7 +39,10 @@ function setUpAction({ obstacle = null as string | null } = {}) {
     },
     more: async () => [{ ...action, id: 'profile.full' }],
     obstacle: async () => obstacle,
-    tell: (text, subject, level) => told.push(`${level} ${subject}: ${text}`),
+    tell(text, subject, level, code, ends) {
+      timeline.push(`${code} ${level} ${subject}: ${text}`);
+      if (ends !== undefined) endedActions.push(ends);
+    },
     now: () => 1_000,
   });
   const start = async () => {
@@ -45,7 +50,7 @@ function setUpAction({ obstacle = null as string | null } = {}) {
     const preview = await actions.preview(action, targets, '', world.running([]).seen);
     actions.start(action, { targets, input: '', choice: 'go', preview });
   };
-  return { actions, action, world, release, told, start, opened: () => opened };
+  return { actions, action, world, release, timeline, endedActions, start, opened: () => opened };
 }
 
 const waitForEnd = ({ progress }: ActionController): Promise<ActionProgress | null> =>
@@ -55,39 +60,40 @@ const waitForEnd = ({ progress }: ActionController): Promise<ActionProgress | nu
     .then(() => progress.get());
 
 test('the timeline shows the request, each step and the result of an action', async () => {
-  const { actions, release, told, start } = setUpAction();
+  const { actions, release, timeline, endedActions, start } = setUpAction();
   await start();
-  release.resolve('all is well');
+  release.resolve('succeeded');
   expect(await waitForEnd(actions)).toMatchObject({
     action: { id: 'test.act', label: 'Act', danger: 'disrupts' },
     literal: ['POST /act'],
-    steps: [{ at: 1_000, text: 'begun' }],
+    steps: [{ at: 1_000, text: 'first step' }],
     stage: 'done',
-    result: 'all is well',
+    result: 'succeeded',
   });
-  expect(told).toEqual([
-    'warning patroni2: act patroni2',
-    'info patroni2: POST /act',
-    'info patroni2: begun',
-    'good patroni2: act patroni2: all is well',
+  expect(timeline).toEqual([
+    'action.started warning patroni2: act patroni2',
+    'action.command info patroni2: POST /act',
+    'action.step info patroni2: first step',
+    'action.finished good patroni2: act patroni2: succeeded',
   ]);
+  expect(endedActions).toEqual(['act patroni2']);
 });
 
 test('only the redacted form of user input is put on the timeline', async () => {
-  const { actions, action, release, told, start } = setUpAction();
+  const { actions, action, release, timeline, start } = setUpAction();
   const preview = previewOf({ effects: [], literal: ['POST /act hush'], kept: ['POST /act …'] });
   Object.assign(action, { preview: async () => preview });
   await start();
   release.resolve('done');
   expect((await waitForEnd(actions))?.literal).toEqual(['POST /act hush']);
-  expect(told).toContain('info patroni2: POST /act …');
-  expect(told.join()).not.toContain('hush');
+  expect(timeline).toContain('action.command info patroni2: POST /act …');
+  expect(timeline.join()).not.toContain('hush');
 });
 
 test('only one action runs at a time', async () => {
   const { actions, release, start } = setUpAction();
   await start();
-  await expect(start()).rejects.toThrow('Act still runs');
+  await expect(start()).rejects.toThrow(errorWith('precondition.busy', 'Act'));
   release.resolve('done');
   await waitForEnd(actions);
   await start();
@@ -95,7 +101,7 @@ test('only one action runs at a time', async () => {
 });
 
 test('an action sends nothing and reports it if the leader changed since the preview', async () => {
-  const { actions, action, world, told } = setUpAction();
+  const { actions, action, world, timeline } = setUpAction();
   const targets = [serviceTarget('patroni2')];
   const preview = await actions.preview(action, targets, '', world.running([]).seen);
   world.change(
@@ -103,27 +109,28 @@ test('an action sends nothing and reports it if the leader changed since the pre
   );
   actions.start(action, { targets, input: '', choice: 'go', preview });
   const progress = await waitForEnd(actions);
-  expect(progress?.result).toBe('roles have moved since: patroni3 leads');
-  expect(progress?.fresh?.effects).toEqual(['patroni3 leads']);
+  expect(progress).toMatchObject({ stage: 'failed', result: expect.stringContaining('patroni3 is the leader') });
+  expect(progress?.fresh?.effects).toEqual(['patroni3 is the leader']);
   expect(progress?.steps).toEqual([]);
-  expect(told.filter((line) => line.startsWith('warning'))).toEqual([]);
+  expect(timeline).toEqual([expect.stringMatching(/^action\.not-started info /)]);
 });
 
 test('an action is refused while the journal holds a fault', async () => {
-  const { actions, start } = setUpAction({ obstacle: 'patroni-leader-kill runs: wait until it has ended' });
+  const { actions, start } = setUpAction({ obstacle: 'patroni-leader-kill is running' });
   await start();
-  expect((await waitForEnd(actions))?.result).toBe('patroni-leader-kill runs: wait until it has ended');
+  expect((await waitForEnd(actions))?.result).toBe('patroni-leader-kill is running');
 });
 
 test('stop resolves once the action has ended, and the failure is logged as bad', async () => {
-  const { actions, told, start } = setUpAction();
+  const { actions, timeline, endedActions, start } = setUpAction();
   await start();
   await expect.poll(() => actions.progress.get()?.steps.length).toBe(1);
   const stopping = actions.stop();
   expect(actions.progress.get()?.stage).toBe('stopping');
   await stopping;
-  expect(actions.progress.get()).toMatchObject({ stage: 'failed', result: 'stopped' });
-  expect(told.at(-1)).toBe('bad patroni2: act patroni2 failed: stopped');
+  expect(actions.progress.get()).toMatchObject({ stage: 'failed', result: 'interrupted' });
+  expect(timeline.at(-1)).toMatch(/^action\.failed bad patroni2: .*interrupted$/);
+  expect(endedActions).toEqual(['act patroni2']);
 });
 
 test('a finished action can be dismissed, but a running one cannot', async () => {

@@ -26,7 +26,7 @@ async function discoverConnections(change: (details: ContainerDetails) => Contai
 
 const findByTitle = (connections: readonly ConnectionString[], title: string): ConnectionString => {
   const found = connections.find((one) => one.title.startsWith(title));
-  if (found === undefined) throw new Error(`no ${title} among ${connections.map((one) => one.title).join(', ')}`);
+  if (found === undefined) throw new Error(`"${title}" not found in ${connections.map((one) => one.title).join(', ')}`);
   return found;
 };
 
@@ -44,7 +44,7 @@ test('PostgreSQL strings use the application user and all published ports, and t
   expect(findByTitle(all, 'SQLAlchemy').shown).toBe(
     'postgresql+psycopg://paws:…@/paws?host=127.0.0.1,127.0.0.1,127.0.0.1&port=5432,5433,5434&target_session_attrs=read-write&connect_timeout=3',
   );
-  expect(findByTitle(all, `the leader now, ${seen.patroni?.leader}`).shown).toMatch(
+  expect(findByTitle(all, `current leader, ${seen.patroni?.leader}`).shown).toMatch(
     /^postgresql:\/\/paws:…@127\.0\.0\.1:543\d\/paws\?connect_timeout=3$/,
   );
 });
@@ -81,14 +81,14 @@ test('Redis strings use the Sentinels in each client’s syntax, with addresses 
   expect(findByTitle(all, 'redis-py').secret).toBe(
     'Sentinel([("127.0.0.1", 26379), ("127.0.0.1", 26380), ("127.0.0.1", 26381)], sentinel_kwargs={"password": "secret-of-sentinels", "socket_timeout": 3}, password="secret-of-redis-password", socket_timeout=3).master_for("paws-redis-master")',
   );
-  expect(findByTitle(all, 'redis-py').note).toMatch(/works where the engine runs on this very Linux/);
+  expect(findByTitle(all, 'redis-py').note).toContain('Docker Desktop');
   expect(findByTitle(all, 'Spring').secret.split('\n')).toEqual([
     'spring.data.redis.sentinel.master=paws-redis-master',
     'spring.data.redis.sentinel.nodes=127.0.0.1:26379,127.0.0.1:26380,127.0.0.1:26381',
     'spring.data.redis.sentinel.password=secret-of-sentinels',
     'spring.data.redis.password=secret-of-redis-password',
   ]);
-  expect(findByTitle(all, `the Redis master now, ${seen.redis?.master}`).secret).toMatch(
+  expect(findByTitle(all, `current Redis master, ${seen.redis?.master}`).secret).toMatch(
     /^redis:\/\/default:secret-of-redis-password@127\.0\.0\.1:63(79|80|81)\/0$/,
   );
 });
@@ -118,9 +118,13 @@ test('etcd uses published ports, and in-network strings use service names and co
   expect(findByTitle(all, 'etcd').secret).toBe(
     'ETCDCTL_ENDPOINTS=http://127.0.0.1:2379,http://127.0.0.1:2479,http://127.0.0.1:2579',
   );
-  expect(findByTitle(all, 'in its network: libpq').shown).toMatch(/@patroni1:5432,patroni2:5432,patroni3:5432\/paws\?/);
-  expect(findByTitle(all, 'in its network: Sentinels').shown).toBe('sentinel1:26379,sentinel2:26379,sentinel3:26379');
-  expect(findByTitle(all, 'in its network: etcd').shown).toBe(
+  expect(findByTitle(all, 'inside the network: libpq').shown).toMatch(
+    /@patroni1:5432,patroni2:5432,patroni3:5432\/paws\?/,
+  );
+  expect(findByTitle(all, 'inside the network: Sentinels').shown).toBe(
+    'sentinel1:26379,sentinel2:26379,sentinel3:26379',
+  );
+  expect(findByTitle(all, 'inside the network: etcd').shown).toBe(
     'ETCDCTL_ENDPOINTS=http://etcd1:2379,http://etcd2:2379,http://etcd3:2379',
   );
 });
@@ -167,7 +171,7 @@ test('the list reflects the last refresh and the current leader', async () => {
   const connections = createConnections({ survey: () => discoverConnections(), report: () => currentReport });
   expect(connections.list()).toEqual([]);
   await connections.refresh();
-  expect(findByTitle(connections.list(), 'the leader now').title).toBe(`the leader now, ${seen.patroni?.leader}`);
+  expect(findByTitle(connections.list(), 'current leader').title).toBe(`current leader, ${seen.patroni?.leader}`);
   currentReport = { ...seen, patroni: seen.patroni && { ...seen.patroni, leader: 'patroni3' } };
-  expect(findByTitle(connections.list(), 'the leader now').shown).toContain('127.0.0.1:5434');
+  expect(findByTitle(connections.list(), 'current leader').shown).toContain('127.0.0.1:5434');
 });

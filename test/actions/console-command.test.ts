@@ -32,7 +32,7 @@ const systems = await loadOperableSystems();
 
 function clientCommand(given: ConsoleContext): ConsoleCommand {
   const own = systems.find(({ system }) => system === given.access.member.system);
-  if (own?.console === undefined) throw new Error('it has no console');
+  if (own?.console === undefined) throw new Error('the system has no console');
   return own.console.command(given);
 }
 

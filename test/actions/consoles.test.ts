@@ -1,15 +1,16 @@
 import { describe, expect, test } from 'vitest';
 import { type ConsoleDependencies, createConsoles } from '../../source/actions/consoles.ts';
-import { StackError } from '../../source/base/errors.ts';
+import type { ErrorCode } from '../../source/base/errors.ts';
 import type { SystemName } from '../../source/base/topology.ts';
 import type { Access, ContainerDetails } from '../../source/engine/types.ts';
 import type { ConsoleKind } from '../../source/systems/kit/console-types.ts';
 import type { Target } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
+import { errorWith } from '../engine/error-with.ts';
 
 const redis: Target = { name: 'redis1', system: 'redis', member: 'redis1', container: 'paws-redis1-1' };
 
-type World = {
+type Scenario = {
   readonly container?: Partial<ContainerDetails['container']>;
   readonly system?: SystemName | null;
   /** The programs installed in the image. */
@@ -21,14 +22,14 @@ type World = {
   readonly after?: Partial<ContainerDetails['container']> | null;
 };
 
-function world({
+function setUp({
   container,
   system = 'redis',
   programs = ['sh', 'bash', 'redis-cli'],
   cli = 0,
   ends = 0,
   after = {},
-}: World = {}) {
+}: Scenario = {}) {
   const details = containerWith({ container: { id: 'id1', name: 'paws-redis1-1', ...container } });
   const access: Access[] =
     system === null
@@ -70,15 +71,6 @@ function world({
   return { consoles, opened, ran };
 }
 
-const errorMessageOf = async (found: Promise<unknown>): Promise<string> => {
-  const error = await found.then(
-    () => null,
-    (thrown: unknown) => thrown,
-  );
-  if (!(error instanceof StackError)) throw new Error('it was not refused', { cause: error });
-  return error.message;
-};
-
 describe('the best available shell is chosen', () => {
   test.each([
     [['sh', 'bash', 'ash'], ['bash']],
@@ -87,22 +79,22 @@ describe('the best available shell is chosen', () => {
     [['busybox'], ['busybox', 'sh']],
     [['bash'], ['bash']],
   ])('%j: %j', async (programs, shell) => {
-    const { opened, ran } = world({ programs });
+    const { opened, ran } = setUp({ programs });
     const { found } = await opened('shell');
     expect(ran[0]?.argv.slice(-shell.length - 1)).toEqual(['paws-redis1-1', ...shell]);
     expect(found).toMatchObject({ title: `${shell.join(' ')} on redis1`, leave: 'exit or Ctrl+D' });
   });
 
   test('an image without a shell is reported', async () => {
-    expect(await errorMessageOf(world({ programs: [] }).opened('shell'))).toBe(
-      'the image of redis1 has no shell (somebody/something)',
+    await expect(setUp({ programs: [] }).opened('shell')).rejects.toThrow(
+      errorWith('precondition.no-shell', /redis1.*example\/image/),
     );
   });
 });
 
 test('the system’s client opens even without a shell, and its password is not in any argument', async () => {
   for (const programs of [['sh', 'redis-cli'], ['valkey-cli']]) {
-    const { opened, ran } = world({ programs });
+    const { opened, ran } = setUp({ programs });
     const { found } = await opened('client');
     expect(found.title).toBe(`${programs.at(-1)} on redis1`);
     expect(ran[0]?.argv.join(' ')).not.toContain('s3cret');
@@ -112,100 +104,54 @@ test('the system’s client opens even without a shell, and its password is not 
 
 test('the cluster console is patronictl if it is installed, and otherwise the database client', async () => {
   const patroni: Target = { ...redis, system: 'patroni' };
-  const both = world({ system: 'patroni', programs: ['sh', 'psql', 'patronictl'] });
+  const both = setUp({ system: 'patroni', programs: ['sh', 'psql', 'patronictl'] });
   expect((await both.opened('cluster', patroni)).found.title).toBe('patronictl on redis1');
   expect((await both.opened('client', patroni)).found.title).toBe('psql on redis1');
-  const psql = world({ system: 'patroni', programs: ['sh', 'psql'] });
+  const psql = setUp({ system: 'patroni', programs: ['sh', 'psql'] });
   expect((await psql.opened('cluster', patroni)).found.title).toBe('psql on redis1');
-  expect((await world().opened('cluster')).found.title).toBe('redis-cli on redis1');
+  expect((await setUp().opened('cluster')).found.title).toBe('redis-cli on redis1');
 });
 
 describe('a console that cannot open reports why and what to do', () => {
-  test.each<[string, World, ConsoleKind, Target, string]>([
-    [
-      'a cluster',
-      {},
-      'shell',
-      { ...redis, name: 'redis', container: null },
-      'redis has no container of its own; select one, or a member',
-    ],
-    ['stopped', { container: { state: 'exited' } }, 'shell', redis, 'no console: redis1 is stopped; S starts it'],
-    ['paused', { container: { state: 'paused' } }, 'client', redis, 'no console: redis1 is paused; S unpauses it'],
-    [
-      'missing',
-      { container: { name: 'another' } },
-      'shell',
-      redis,
-      'no console: redis1 has no container now; P starts the profile that it belongs to',
-    ],
-    ['no database', { system: null }, 'client', redis, 'redis1 is no database; e opens a shell in it'],
-    [
-      'no client',
-      { programs: ['sh'] },
-      'client',
-      redis,
-      'the image of redis1 has no redis-cli; o has what a client of yours connects with',
-    ],
-    [
-      'no docker',
-      { cli: 127 },
-      'shell',
-      redis,
-      'a console takes the docker or the podman command, and neither is installed here',
-    ],
-  ])('%s', async (_name, given, kind, subject, sentence) => {
-    const { opened, ran } = world(given);
-    expect(await errorMessageOf(opened(kind, subject))).toBe(sentence);
+  const cluster: Target = { ...redis, name: 'redis', container: null };
+  test.each<[string, Scenario, ConsoleKind, Target, ErrorCode, RegExp]>([
+    ['a cluster', {}, 'shell', cluster, 'precondition.no-container', /^redis /],
+    ['stopped', { container: { state: 'exited' } }, 'shell', redis, 'not-running.console', /redis1.*stopped.* S /],
+    ['paused', { container: { state: 'paused' } }, 'client', redis, 'not-running.console', /redis1.*paused.* S /],
+    ['missing', { container: { name: 'another' } }, 'shell', redis, 'not-running.console', /redis1.* P /],
+    ['no database', { system: null }, 'client', redis, 'precondition.not-a-database', /redis1.* e /],
+    ['no client', { programs: ['sh'] }, 'client', redis, 'precondition.no-client', /redis1.*redis-cli.* o /],
+    ['no docker', { cli: 127 }, 'shell', redis, 'precondition.no-cli', /docker.*podman/],
+  ])('%s', async (_name, given, kind, subject, code, values) => {
+    const { opened, ran } = setUp(given);
+    await expect(opened(kind, subject)).rejects.toThrow(errorWith(code, values));
     expect(ran).toEqual([]);
   });
 });
 
 describe('the exit of a console is reported', () => {
-  test.each<[string, World, ConsoleKind, string | null, boolean]>([
-    ['as it should', { ends: 0 }, 'client', null, false],
-    ['the client failed', { ends: 2 }, 'client', 'redis-cli on redis1 ended with exit status 2', true],
-    ['the shell failed at once', { ends: 1 }, 'shell', 'bash on redis1 ended with exit status 1', true],
-    [
-      'its container was killed',
-      { ends: 137, after: { state: 'exited', exitCode: 137 } },
-      'shell',
-      'bash on redis1 ended: the container ended with exit status 137',
-      false,
-    ],
-    [
-      'its container stopped',
-      { ends: 1, after: { state: 'exited', exitCode: 0 } },
-      'client',
-      'redis-cli on redis1 ended: the container stopped',
-      false,
-    ],
-    [
-      'its container was restarted',
-      { ends: 137, after: { startedAt: 2_000 } },
-      'shell',
-      'bash on redis1 ended: the container was restarted',
-      false,
-    ],
-    [
-      'its container was removed',
-      { ends: 137, after: null },
-      'shell',
-      'bash on redis1 ended: the container was removed',
-      false,
-    ],
-  ])('%s', async (_name, given, kind, said, unread) => {
-    const { end } = await world(given).opened(kind);
-    expect(end).toEqual({ said, unread });
+  test.each<[string, Scenario, ConsoleKind, boolean]>([
+    ['a normal exit', { ends: 0 }, 'client', false],
+    ['the client failed', { ends: 2 }, 'client', true],
+    ['the shell failed immediately', { ends: 1 }, 'shell', true],
+    ['its container was killed', { ends: 137, after: { state: 'exited', exitCode: 137 } }, 'shell', false],
+    ['its container stopped', { ends: 1, after: { state: 'exited', exitCode: 0 } }, 'client', false],
+    ['its container was restarted', { ends: 137, after: { startedAt: 2_000 } }, 'shell', false],
+    ['its container was removed', { ends: 137, after: null }, 'shell', false],
+  ])('%s', async (_name, given, kind, unread) => {
+    const { end } = await setUp(given).opened(kind);
+    expect(end.unread).toBe(unread);
+    expect(end.said).toMatchSnapshot();
   });
 
   test('a table that has not been read yet stays on screen', async () => {
     const etcd: Target = { ...redis, system: 'etcd' };
-    const { end } = await world({ system: 'etcd', programs: ['etcdctl'] }).opened('client', etcd);
+    const { end } = await setUp({ system: 'etcd', programs: ['etcdctl'] }).opened('client', etcd);
     expect(end).toEqual({ said: null, unread: true });
   });
 
   test('no message is shown when the console is aborted', async () => {
-    const found = await world({ ends: 143 }).consoles.find('client', redis);
+    const found = await setUp({ ends: 143 }).consoles.find('client', redis);
     expect(await found.run(AbortSignal.abort())).toEqual({ said: null, unread: false });
   });
 });

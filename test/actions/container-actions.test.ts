@@ -2,8 +2,10 @@ import { expect, test } from 'vitest';
 import { containerActions } from '../../source/actions/container-actions.ts';
 import { recreateActions } from '../../source/actions/container-recreate.ts';
 import type { ContainerControl } from '../../source/engine/types.ts';
+import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
+import { errorWith } from '../engine/error-with.ts';
 import { having, healthySnapshot, missing, stopped, withContainerFields } from '../helpers/snapshots.ts';
 import { fakeActionDependencies, serviceTarget, stateFromSnapshot } from './fake-means.ts';
 
@@ -15,7 +17,7 @@ const findAction = (id: string): Action => {
 };
 
 /** A healthy stack whose members respond again as soon as they are restarted. */
-function world(control: Partial<ContainerControl> = {}) {
+function setUp(control: Partial<ContainerControl> = {}) {
   const fake: ReturnType<typeof fakeActionDependencies> = fakeActionDependencies(healthySnapshot(), {
     control: { restart: async () => fake.change(healthySnapshot()), ...control },
   });
@@ -23,16 +25,16 @@ function world(control: Partial<ContainerControl> = {}) {
 }
 
 test('several containers restart one by one, with the sync standby last among the replicas', async () => {
-  const { calls, running } = world();
+  const { calls, running } = setUp();
   const given = running([serviceTarget('patroni1'), serviceTarget('patroni3')]);
-  expect(await findAction('container.restart').run(given)).toBe('patroni3 and patroni1 restarted');
+  expect(await findAction('container.restart').run(given)).toContain('patroni3 and patroni1');
   expect(calls).toEqual(['restart paws-patroni3-1', 'restart paws-patroni1-1']);
-  expect(given.said).toEqual(['patroni3 restarts', 'patroni3 restarted', 'patroni1 restarts', 'patroni1 restarted']);
+  expect(given.said).toMatchSnapshot();
 });
 
 test('the next restart waits until the previous container is healthy again', async () => {
   const restarted = Promise.withResolvers<void>();
-  const fake = world({ restart: async () => restarted.resolve() });
+  const fake = setUp({ restart: async () => restarted.resolve() });
   const done = findAction('container.restart').run(fake.running([serviceTarget('redis2'), serviceTarget('redis3')]));
   await restarted.promise;
   fake.change(having(healthySnapshot(), withContainerFields('redis2', { health: 'starting' })));
@@ -40,35 +42,35 @@ test('the next restart waits until the previous container is healthy again', asy
   fake.change(healthySnapshot());
   await expect.poll(() => fake.calls).toEqual(['restart paws-redis2-1', 'restart paws-redis3-1']);
   fake.change(healthySnapshot());
-  expect(await done).toBe('redis2 and redis3 restarted');
+  expect(await done).toContain('redis2 and redis3');
 });
 
 test('an aborted restart reports which containers were restarted and which were not', async () => {
   const stop = new AbortController();
-  const fake = world({ restart: async () => stop.abort(new Error('enough')) });
+  const fake = setUp({ restart: async () => stop.abort(new Error('enough')) });
   const { signal } = stop;
   const given = fake.running([serviceTarget('redis2'), serviceTarget('redis3')], { signal });
   await expect(findAction('container.restart').run(given)).rejects.toThrow(
-    'stopped: redis2 restarted; redis3 left as it was',
+    errorWith('precondition.interrupted', /redis2 restarted.*redis3.* not /),
   );
   expect(fake.calls).toEqual(['restart paws-redis2-1']);
 });
 
 test('a container that does not recover is reported with the timeout', async () => {
-  const fake = world({ restart: async () => fake.change(having(healthySnapshot(), stopped('redis2'))) });
+  const fake = setUp({ restart: async () => fake.change(having(healthySnapshot(), stopped('redis2'))) });
   await expect(findAction('container.restart').run(fake.running([serviceTarget('redis2')]))).rejects.toThrow(
-    'not within 120 s: redis2 is healthy again',
+    errorWith('timeout.condition', /120 s.*redis2/),
   );
 });
 
 test('choosing to cancel sends nothing', async () => {
-  const { calls, running } = world();
+  const { calls, running } = setUp();
   const left = await findAction('container.stop').run(running([serviceTarget('etcd1')], { choice: 'leave' }));
-  expect([left, calls]).toEqual(['left as it was', []]);
+  expect([left, calls]).toEqual([cancelledMessage, []]);
 });
 
 test('remove stops the container first and keeps its volumes', async () => {
-  const { calls, running } = world();
+  const { calls, running } = setUp();
   await findAction('container.remove').run(running([serviceTarget('sentinel3')]));
   expect(calls).toEqual(['stop paws-sentinel3-1', 'cli rm paws-sentinel3-1']);
 });
@@ -94,7 +96,7 @@ test.each<[string, readonly string[], string | null]>([
     means,
   });
   expect(choices[0]?.id).toBe(expected ?? 'go');
-  expect(effects.includes('redis2 has no volume for its data, which is gone then.')).toBe(expected !== null);
+  expect(effects.some((effect) => /^redis2 .*no volume/.test(effect))).toBe(expected !== null);
 });
 
 test('restart is the first action offered for a running container', () => {
@@ -105,13 +107,13 @@ test('restart is the first action offered for a running container', () => {
 });
 
 test.each([
-  ['start', 'it is running', null, 'its container is gone: recreate it'],
-  ['stop', null, 'it is exited', 'its container is gone: recreate it'],
-  ['restart', null, 'it is exited', 'its container is gone: recreate it'],
-  ['pause', null, 'it is exited', 'its container is gone: recreate it'],
-  ['unpause', 'it is running', 'it is exited', 'its container is gone: recreate it'],
+  ['start', 'running', null, 'missing'],
+  ['stop', null, 'stopped', 'missing'],
+  ['restart', null, 'stopped', 'missing'],
+  ['pause', null, 'stopped', 'missing'],
+  ['unpause', 'running', 'stopped', 'missing'],
   ['recreate', null, null, null],
-  ['remove', null, null, 'its container is gone: recreate it'],
+  ['remove', null, null, 'missing'],
 ])('%s is available depending on whether the container is running, stopped or missing', (verb, ...expected) => {
   const worlds = [
     healthySnapshot(),
@@ -121,5 +123,5 @@ test.each([
   const why = worlds.map((snapshot) =>
     findAction(`container.${verb}`).unavailable(serviceTarget('redis2'), stateFromSnapshot(snapshot)),
   );
-  expect(why).toEqual(expected);
+  expect(why).toEqual(expected.map((state) => state && expect.stringContaining(state)));
 });

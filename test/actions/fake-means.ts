@@ -47,7 +47,7 @@ export function fakeActionDependencies(
   const waiters = new Set<() => void>();
   const { control, calls } = fakeControl(parts);
   const refuse = async (): Promise<never> => {
-    throw new StackError('precondition', 'there is no Compose here to ask');
+    throw new StackError('precondition', 'this test has no Compose');
   };
   const means: ActionDependencies = {
     engine: { address: 'fake:', control, list: async () => containers } as unknown as Engine,
@@ -69,8 +69,8 @@ export function fakeActionDependencies(
           finish();
         };
         const aborted = () => settle(() => reject(signal?.reason));
-        const late = () =>
-          settle(() => reject(new StackError('timeout', `not within ${deadlineMs / 1_000} s: ${what}`)));
+        const message = `timed out after ${deadlineMs / 1_000} s waiting until ${what}`;
+        const late = () => settle(() => reject(new StackError('timeout.condition', message)));
         const answers = setInterval(() => {
           world = stateFromSnapshot(withFreshReadings(world.snapshot));
           check();

@@ -43,24 +43,27 @@ const maxConnections = () => (patroni()?.members ?? []).map(({ postgres }) => po
 async function editMaxConnections(wanted: number): Promise<number> {
   const { preview, progress, ms } = await acting.act('patroni.edit', { input: `max_connections = ${wanted}` });
   expect(preview.diff.at(-1)).toEqual({ sign: '+', text: `    max_connections: ${wanted}` });
-  expect(progress.result).toMatch(new RegExp(`^max_connections is ${wanted}; .* wait for a restart$`));
-  await acting.until(({ report }) => report.patroni?.members.every((row) => row.pendingRestart) === true, 'all wait');
+  expect(progress.result).toMatch(new RegExp(`^max_connections is ${wanted}; .* restart$`));
+  await acting.until(
+    ({ report }) => report.patroni?.members.every((row) => row.pendingRestart) === true,
+    'all members have a pending restart',
+  );
   return ms;
 }
 
 /** Restarts the members with a pending restart and resolves when all have the new value. */
 async function applyMaxConnections(wanted: number): Promise<number> {
   const { progress, ms } = await acting.act('patroni.restart-pending');
-  expect(progress.result).toMatch(/nobody waits for a restart$/);
+  expect(progress).toMatchObject({ stage: 'done', result: expect.stringContaining('no restart is pending') });
   await acting
-    .until(() => maxConnections().every((value) => value === wanted), `all have ${wanted}`)
+    .until(() => maxConnections().every((value) => value === wanted), `max_connections is ${wanted} on all members`)
     .catch((error: Error) => {
       const members = patroni()?.members.map(({ name, pendingRestart, postgres }) => ({
         name,
         pendingRestart,
         postgres,
       }));
-      throw new Error(`${error.message}, of ${JSON.stringify(members)}`, { cause: error });
+      throw new Error(`${error.message}; members: ${JSON.stringify(members)}`, { cause: error });
     });
   return ms;
 }
@@ -69,7 +72,7 @@ test('a change to max_connections is pending until a restart applies it', async 
   const wanted = (maxConnections()[0] ?? 0) + 10;
   const edited = await editMaxConnections(wanted);
   const applied = await applyMaxConnections(wanted);
-  await annotate(`edited and seen to wait in ${edited} ms, applied in ${applied} ms`);
+  await annotate(`edited in ${edited} ms, applied in ${applied} ms`);
 });
 
 test('reload succeeds, and maintenance mode can be turned on and off', async () => {
@@ -94,7 +97,7 @@ test('a rolling restart of Patroni with a pending setting causes at most 5 s of 
     const { progress, ms } = await acting.act('patroni.rolling-restart');
     expect(progress).toMatchObject({ stage: 'done' });
     const { postgres } = await writer.stop();
-    await annotate(`restarted one by one in ${ms} ms, ${postgres.longestGap.ms} ms without a write`);
+    await annotate(`restarted one by one in ${ms} ms, with ${postgres.longestGap.ms} ms of downtime`);
     expect(postgres.lost).toBe(0);
     expectWithinMs(postgres.longestGap.ms, 5_000);
     const restarted = acting

@@ -5,8 +5,10 @@ import { freezeActions } from '../../source/actions/stack-freeze.ts';
 import { upDownActions } from '../../source/actions/stack-up-down.ts';
 import { parseComposeFile } from '../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
+import { cancelledMessage } from '../../source/systems/kit/preview.ts';
 import type { Action, ComposeDependencies, Target } from '../../source/systems/kit/types.ts';
 import { containerWith } from '../engine/containers.ts';
+import { errorWith } from '../engine/error-with.ts';
 import { having, healthySnapshot, missing, noLeader, stopped, withContainerFields } from '../helpers/snapshots.ts';
 import { clusterTarget, fakeActionDependencies, stateFromSnapshot } from './fake-means.ts';
 
@@ -45,7 +47,7 @@ test('the stack is paused from the clients down to etcd, and resumed in reverse'
   const thawing = fakeActionDependencies(frozen, {
     control: { unpause: async (id) => (id === 'paws-backend-1' ? thawing.change(healthySnapshot()) : undefined) },
   });
-  expect(await findAction('stack.resume').run(thawing.running([stack]))).toBe('the stack goes on: 13 containers');
+  expect(await findAction('stack.resume').run(thawing.running([stack]))).toContain('13 containers');
   expect(thawing.calls).toEqual(calls.toReversed().map((call) => call.replace('pause', 'unpause')));
 });
 
@@ -53,7 +55,7 @@ test('an aborted pause reports its progress and how to recover', async () => {
   const stop = new AbortController();
   const { running } = fakeActionDependencies(healthySnapshot(), { control: { pause: async () => stop.abort() } });
   await expect(findAction('stack.pause').run(running([stack], { signal: stop.signal }))).rejects.toThrow(
-    'stopped: 1 of 13 containers are paused; resume the stack',
+    errorWith('precondition.interrupted', /1 of 13.*Resume stack/),
   );
 });
 
@@ -63,7 +65,7 @@ test('stopped containers are started and missing ones are created by Compose', a
   const fake = fakeActionDependencies(snapshot, { compose: compose(ran) });
   const given = fake.running([stack], { say: () => fake.change(healthySnapshot()) });
   const { literal } = await findAction('stack.up').preview(given);
-  expect(await findAction('stack.up').run(given)).toBe('2 containers started, everything is ok');
+  expect(await findAction('stack.up').run(given)).toContain('2 containers');
   expect(fake.calls).toEqual(['start paws-redis2-1']);
   expect(ran).toEqual(['compose minimal+full: up --detach --no-build --no-recreate sentinel3']);
   expect(literal).toEqual([
@@ -76,7 +78,7 @@ test('a stack that does not become healthy times out with the reason', async () 
   const unhealthy = having(healthySnapshot(), stopped('redis2'), noLeader);
   const { running } = fakeActionDependencies(unhealthy);
   await expect(findAction('stack.up').run(running([stack]))).rejects.toThrow(
-    /^not within 180 s: everything is ok: no leader/,
+    errorWith('timeout.condition', /180 s.*no leader/),
   );
 });
 
@@ -85,10 +87,8 @@ test('taking the stack down proceeds even if leadership cannot be moved', async 
   const fake = fakeActionDependencies(having(healthySnapshot(), noLeader), { compose: compose(ran) });
   const given = fake.running([stack]);
   const preview = await findAction('stack.down').preview(given);
-  expect(preview.effects[0]).toMatch(
-    /^All 13 containers are stopped and removed: .* Volumes, and so the data, stay\.$/,
-  );
-  expect(await findAction('stack.down').run(given)).toBe('13 containers removed; volumes stay');
+  expect(preview.effects[0]).toMatchSnapshot();
+  expect(await findAction('stack.down').run(given)).toContain('13 containers');
   expect(ran).toEqual(['compose minimal+full: down --remove-orphans']);
 });
 
@@ -99,7 +99,9 @@ test('taking the stack down stops non-core services first, so that none of them 
   );
   const stops = { stop: async (id: string) => void ran.push(`stop ${id}`) };
   const fake = fakeActionDependencies(healthySnapshot(), { compose: compose(ran), containers, control: stops });
-  await expect(findAction('stack.down').run(fake.running([stack]))).rejects.toThrow(/^still there/);
+  await expect(findAction('stack.down').run(fake.running([stack]))).rejects.toThrow(
+    errorWith('rejected.containers-remain'),
+  );
   expect(ran).toEqual(['stop sentinel3', 'compose minimal+full: down --remove-orphans']);
 });
 
@@ -107,23 +109,18 @@ test('taking the stack down warns of data loss without a volume and defaults to 
   const etcd = containerWith({ mounts: [], container: { service: 'etcd1', image: 'etcd' } });
   const fake = fakeActionDependencies(healthySnapshot(), { compose: compose([]), containers: [etcd] });
   const { effects, choices } = await findAction('stack.down').preview(fake.running([stack]));
-  expect(effects[0]).toMatch(/ Volumes stay\.$/);
-  expect(effects.at(-1)).toBe('etcd1 has no volume for its data, which is gone then.');
+  expect(effects).toMatchSnapshot();
   expect(choices.map(({ id }) => id)).toEqual(['leave', 'go']);
-  expect(await findAction('stack.down').run(fake.running([stack], { choice: 'leave' }))).toBe('left as it was');
+  expect(await findAction('stack.down').run(fake.running([stack], { choice: 'leave' }))).toBe(cancelledMessage);
 });
 
-test.each<[string, Snapshot, string | null]>([
-  ['whole', healthySnapshot(), null],
-  ['with a member down', having(healthySnapshot(), stopped('patroni3')), 'patroni3 does not answer: mend that first'],
-  [
-    'without a leader',
-    having(healthySnapshot(), noLeader),
-    'no leader: nobody holds the leader key, so nothing can be written',
-  ],
+test.each<[string, Snapshot, unknown]>([
+  ['healthy', healthySnapshot(), null],
+  ['with a member down', having(healthySnapshot(), stopped('patroni3')), expect.stringMatching(/^patroni3 /)],
+  ['without a leader', having(healthySnapshot(), noLeader), expect.stringContaining('no leader')],
 ])('a rolling restart of Patroni needs a healthy cluster: %s', async (_, snapshot, why) => {
   const action = findAction('patroni.rolling-restart');
-  expect(action.unavailable(clusterTarget('patroni'), stateFromSnapshot(snapshot))).toBe(why);
+  expect(action.unavailable(clusterTarget('patroni'), stateFromSnapshot(snapshot))).toEqual(why);
 });
 
 test('a rolling restart ends with the leader, which switches over first', async () => {
@@ -147,7 +144,7 @@ test('a rolling restart ends with the leader, which switches over first', async 
 test('Sentinels restart one by one, waiting for each', async () => {
   const { calls, running } = fakeActionDependencies(healthySnapshot());
   expect(await findAction('sentinel.rolling-restart').run(running([clusterTarget('sentinel')]))).toMatch(
-    /^sentinel1, sentinel2 and sentinel3 restarted one by one in \d+ s$/,
+    /^sentinel1, sentinel2 and sentinel3 .* \d+ s$/,
   );
   expect(calls).toEqual(['restart paws-sentinel1-1', 'restart paws-sentinel2-1', 'restart paws-sentinel3-1']);
 });

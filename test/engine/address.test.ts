@@ -7,6 +7,7 @@ import {
   splitHosts,
   sshTarget,
 } from '../../source/engine/address.ts';
+import { errorWith } from './error-with.ts';
 
 const searchContext = (
   parts: Partial<EngineSearchContext> & { files?: Record<string, unknown> } = {},
@@ -27,16 +28,16 @@ const contextFiles = (name: string, host: string) => ({
 
 test('without configuration, the default Docker and Podman sockets are tried in a fixed order', () => {
   expect(found(null, searchContext({ env: { XDG_RUNTIME_DIR: '/run/user/1000' } }))).toEqual([
-    'usual place: unix:///var/run/docker.sock',
-    'usual place: unix:///home/ann/.docker/run/docker.sock',
-    'usual place: unix:///run/user/1000/docker.sock',
-    'usual place: unix:///run/user/1000/podman/podman.sock',
-    'usual place: unix:///run/podman/podman.sock',
+    'default: unix:///var/run/docker.sock',
+    'default: unix:///home/ann/.docker/run/docker.sock',
+    'default: unix:///run/user/1000/docker.sock',
+    'default: unix:///run/user/1000/podman/podman.sock',
+    'default: unix:///run/podman/podman.sock',
   ]);
 });
 
 test('without XDG_RUNTIME_DIR, the runtime folder is derived from the user ID', () => {
-  expect(found(null, searchContext())).toContain('usual place: unix:///run/user/1000/podman/podman.sock');
+  expect(found(null, searchContext())).toContain('default: unix:///run/user/1000/podman/podman.sock');
 });
 
 test('--host wins over DOCKER_HOST, which wins over a context, and nothing else is tried', () => {
@@ -59,7 +60,7 @@ test('DOCKER_CONTEXT selects the context, `default` means none, and DOCKER_CONFI
 
 test('the error for a missing context names it', () => {
   expect(() => engineCandidates(null, searchContext({ env: { DOCKER_CONTEXT: 'gone' } }))).toThrow(
-    /context "gone" does not exist/,
+    errorWith('no-engine.unknown-context', '"gone"'),
   );
 });
 
@@ -79,7 +80,9 @@ test('TLS is taken from the port, DOCKER_TLS_VERIFY or the context', () => {
 test.each(['', 'ftp://h:1', 'tcp://', 'a b'])(
   '%j is rejected as an address, and the error lists the allowed formats',
   (host) => {
-    expect(() => engineCandidates(host, searchContext())).toThrow(/allowed are unix:/);
+    expect(() => engineCandidates(host, searchContext())).toThrow(
+      errorWith('usage.invalid-engine-address', 'unix:///path'),
+    );
   },
 );
 
@@ -95,7 +98,9 @@ test.each([
 test.each(['ssh://', 'ssh://-v', 'ssh://-v@far', 'ssh://a b', 'ssh://far:99999', 'ssh://ann:secret@far'])(
   '%s is rejected with the expected format, without echoing the address',
   (host) => {
-    expect(() => engineCandidates(host, searchContext())).toThrow(/^an engine over ssh is ssh:\S+ without a password$/);
+    const find = () => engineCandidates(host, searchContext());
+    // The format is the only address in the message.
+    expect(find).toThrow(errorWith('usage.invalid-engine-address', /^[^/]*ssh:\/\/\[user@\]host\S+ [^/@]*$/));
   },
 );
 

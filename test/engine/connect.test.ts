@@ -6,11 +6,12 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine, connectFirst } from '../../source/engine/connect.ts';
 import { toStackError } from '../../source/engine/request.ts';
 import { expectWithinMs } from '../helpers/within.ts';
+import { errorWith } from './error-with.ts';
 import { closesMidAnswer, hangs, httpEngine, standardEngineRoutes } from './http-engine.ts';
 
 const connectError = (host: string) =>
   connectEngine({ host, env: {} }).then(
-    () => expect.fail('it connected'),
+    () => expect.fail('the connection unexpectedly succeeded'),
     (error: unknown) => error,
   );
 
@@ -47,10 +48,10 @@ test('the error for a missing socket names the address and where it was configur
     (e: unknown) => e,
   );
   expect(error).toMatchObject({ kind: 'no-engine' });
-  expect(String(error)).toContain('unix:///nowhere/x.sock from DOCKER_HOST (no such socket)');
+  expect(String(error)).toMatch(/unix:\/\/\/nowhere\/x\.sock from DOCKER_HOST .*not found/);
 });
 
-const defaultSocket = (path: string) => ({ address: `unix://${path}`, source: 'usual place', certificates: null });
+const defaultSocket = (path: string) => ({ address: `unix://${path}`, source: 'default', certificates: null });
 
 test('the first of several addresses that responds is used', async () => {
   const [first, second] = [await httpEngine(standardEngineRoutes), await httpEngine(standardEngineRoutes)];
@@ -65,7 +66,7 @@ test('the first of several addresses that responds is used', async () => {
 
 test('if no address responds, the error lists them all and gives advice', async () => {
   await expect(connectFirst([defaultSocket('/nowhere/x.sock'), defaultSocket('/nowhere/y.sock')])).rejects.toThrow(
-    'answers at unix:///nowhere/x.sock (no such socket), unix:///nowhere/y.sock (no such socket): start Docker or Podman, or name one with --host',
+    errorWith('no-engine', /x\.sock \(.*not found\), unix:\/\/\/nowhere\/y\.sock \(.*Docker or Podman.*--host/),
   );
 });
 
@@ -76,7 +77,7 @@ test('a stale socket is reported as connection refused', async () => {
   writeFileSync(path, '');
   expect(await connectError(path)).toMatchObject({
     kind: 'no-engine',
-    message: expect.stringContaining('nobody listens'),
+    message: expect.stringContaining('connection refused'),
   });
 });
 
@@ -87,12 +88,12 @@ test('a server that does not speak HTTP or is not an engine is rejected', async 
   const { port } = server.address() as { port: number };
   expect(await connectError(`tcp://127.0.0.1:${port}`)).toMatchObject({
     kind: 'no-engine',
-    message: expect.stringContaining('does not speak HTTP'),
+    cause: { kind: 'garbage', message: expect.stringContaining('HTTP') },
   });
   const { address } = await httpEngine({ ...standardEngineRoutes, '/version': '<html>welcome</html>' });
   expect(await connectError(address)).toMatchObject({
     kind: 'no-engine',
-    message: expect.stringContaining('not JSON'),
+    cause: { kind: 'garbage', message: expect.stringContaining('JSON') },
   });
 });
 
@@ -101,6 +102,7 @@ test('connecting to a hanging engine times out', async () => {
   const startedAt = performance.now();
   expect(await connectError(address)).toMatchObject({
     kind: 'no-engine',
+    cause: { kind: 'timeout' },
     message: expect.stringContaining('no answer'),
   });
   expectWithinMs(performance.now() - startedAt, 4000);
@@ -109,7 +111,7 @@ test('connecting to a hanging engine times out', async () => {
 test('connecting fails immediately if the engine closes the connection mid-response', async () => {
   const { address } = await httpEngine({ ...standardEngineRoutes, '/version': closesMidAnswer });
   const startedAt = performance.now();
-  expect(await connectError(address)).toMatchObject({ message: expect.stringContaining('closed the connection') });
+  expect(await connectError(address)).toMatchObject({ kind: 'no-engine', cause: { kind: 'closed' } });
   expectWithinMs(performance.now() - startedAt, 1000);
 });
 
@@ -123,16 +125,16 @@ test('permission denied on the socket is reported with instructions for getting 
     process.seteuid?.(65534);
   }
   const error = await connectError(path).finally(() => isRoot && process.seteuid?.(0));
-  expect(error).toMatchObject({ kind: 'not-permitted', message: expect.stringContaining('usermod -aG docker $USER') });
+  expect(error).toEqual(errorWith('not-permitted.socket', 'usermod -aG docker $USER'));
 });
 
 test.each([
-  [{ code: 'EACCES' }, 'not-permitted'],
+  [{ code: 'EACCES' }, 'not-permitted.socket'],
   [{ code: 'ECONNREFUSED' }, 'no-engine'],
   [{ code: 'ECONNRESET' }, 'closed'],
   [{ code: 'HPE_INVALID_CONSTANT' }, 'garbage'],
-  [{ statusCode: 404 }, 'rejected'],
+  [{ statusCode: 404 }, 'rejected.not-found'],
   [{ statusCode: 409 }, 'not-running'],
-])('%j is %s', (error, kind) => {
-  expect(toStackError('test', error, 1).kind).toBe(kind);
+])('%j is %s', (error, code) => {
+  expect(toStackError('test', error, 1).code).toBe(code);
 });

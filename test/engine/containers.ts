@@ -30,7 +30,7 @@ export function containerWith({ container, ...parts }: Parts): ContainerDetails 
       name: 'anything',
       service: null,
       project: null,
-      image: 'somebody/something',
+      image: 'example/image',
       state: 'running',
       health: 'none',
       restarts: 0,

@@ -11,13 +11,16 @@ type FakeResponse = { readonly code?: number; readonly body?: object | Buffer };
 /** A fake engine that records requests and returns the given responses; other paths return 404. */
 async function engineWith(
   answers: Readonly<Record<string, FakeResponse>>,
-): Promise<{ control: ContainerControl; asked: RecordedRequest[] }> {
-  const asked: RecordedRequest[] = [];
+): Promise<{ control: ContainerControl; requests: RecordedRequest[] }> {
+  const requests: RecordedRequest[] = [];
   const route =
     ({ code = 200, body }: FakeResponse) =>
     async (request: IncomingMessage, response: ServerResponse) => {
       const hasBody = request.headers['content-type'] === 'application/json';
-      asked.push({ call: `${request.method} ${request.url}`, body: hasBody ? ((await json(request)) as never) : null });
+      requests.push({
+        call: `${request.method} ${request.url}`,
+        body: hasBody ? ((await json(request)) as never) : null,
+      });
       response.writeHead(code);
       response.end(Buffer.isBuffer(body) ? body : body === undefined ? '' : JSON.stringify(body));
     };
@@ -25,9 +28,9 @@ async function engineWith(
   const { address } = await httpEngine({ ...standardEngineRoutes, ...routes });
   const engine = await connectEngine({ host: address, env: {} });
   onTestFinished(() => engine.close());
-  return { control: engine.control, asked };
+  return { control: engine.control, requests };
 }
-const calls = (asked: readonly RecordedRequest[]) => asked.map(({ call }) => call);
+const calls = (requests: readonly RecordedRequest[]) => requests.map(({ call }) => call);
 const errorResponse = (code: number, message: string): FakeResponse => ({ code, body: { message } });
 
 function frames(...parts: readonly (readonly [number, string])[]): Buffer {
@@ -42,14 +45,17 @@ function frames(...parts: readonly (readonly [number, string])[]): Buffer {
 }
 
 test('kill sends SIGKILL unless another signal is given', async () => {
-  const { control, asked } = await engineWith({ '/containers/c1/kill': { code: 204 } });
+  const { control, requests } = await engineWith({ '/containers/c1/kill': { code: 204 } });
   await control.kill('c1');
   await control.kill('c1', 'SIGTERM');
-  expect(calls(asked)).toEqual(['POST /containers/c1/kill?signal=SIGKILL', 'POST /containers/c1/kill?signal=SIGTERM']);
+  expect(calls(requests)).toEqual([
+    'POST /containers/c1/kill?signal=SIGKILL',
+    'POST /containers/c1/kill?signal=SIGTERM',
+  ]);
 });
 
 test("stop uses the container's grace period unless one is given, and succeeds if already stopped", async () => {
-  const { control, asked } = await engineWith({
+  const { control, requests } = await engineWith({
     '/containers/c1/json': { body: { Id: 'c1', Config: { StopTimeout: 3 } } },
     '/containers/c1/stop': { code: 304 },
     '/containers/c1/restart': { code: 204 },
@@ -57,7 +63,7 @@ test("stop uses the container's grace period unless one is given, and succeeds i
   await control.stop('c1');
   await control.stop('c1', 2);
   await control.restart('c1', 0);
-  expect(calls(asked)).toEqual([
+  expect(calls(requests)).toEqual([
     'GET /containers/c1/json',
     'POST /containers/c1/stop',
     'POST /containers/c1/stop?t=2',
@@ -100,11 +106,14 @@ test('network attachments are returned as configured, without the aliases that t
 });
 
 test('reconnecting restores static settings and lets the engine assign the rest', async () => {
-  const { control, asked } = await engineWith({ '/networks/a%20net/connect': {}, '/networks/a%20net/disconnect': {} });
+  const { control, requests } = await engineWith({
+    '/networks/a%20net/connect': {},
+    '/networks/a%20net/disconnect': {},
+  });
   await control.disconnect('c1', 'a net');
   await control.connect('c1', attachment);
   await control.connect('c1', { ...attachment, ipv4: null, ipv6: null, aliases: [], links: [] });
-  expect(asked.map(({ body }) => body)).toEqual([
+  expect(requests.map(({ body }) => body)).toEqual([
     { Container: 'c1', Force: false },
     {
       Container: 'c1',
@@ -129,9 +138,9 @@ const helperAnswers = {
 };
 
 test('a helper may change only the network of the target container', async () => {
-  const { control, asked } = await engineWith(helperAnswers);
+  const { control, requests } = await engineWith(helperAnswers);
   expect(await control.runBeside('c1', helper)).toEqual({ exitCode: 3, output: 'out err' });
-  expect(asked[0]?.body).toMatchObject({
+  expect(requests[0]?.body).toMatchObject({
     Image: 'paws-top/nettools:latest',
     Entrypoint: ['sh'],
     Cmd: ['-c', 'true'],
@@ -144,41 +153,41 @@ test('a helper may change only the network of the target container', async () =>
       RestartPolicy: { Name: 'no' },
     },
   });
-  expect(calls(asked)).toContain('DELETE /containers/h1?force=true&v=true');
+  expect(calls(requests)).toContain('DELETE /containers/h1?force=true&v=true');
 });
 
 test('a helper that cannot be started is removed', async () => {
-  const { control, asked } = await engineWith({
+  const { control, requests } = await engineWith({
     ...helperAnswers,
     '/containers/h1/start': errorResponse(409, 'cannot join network of a non running container: c1'),
   });
   await expect(control.runBeside('c1', helper)).rejects.toMatchObject({ kind: 'not-running' });
-  expect(calls(asked)).toContain('DELETE /containers/h1?force=true&v=true');
+  expect(calls(requests)).toContain('DELETE /containers/h1?force=true&v=true');
 });
 
 test('unstarted helpers left by a dead process are removed, but new ones are kept', async () => {
   const made = (Id: string, ageMs: number) => ({ Id, Labels: { 'paws-top.made': String(Date.now() - ageMs) } });
-  const { control, asked } = await engineWith({
+  const { control, requests } = await engineWith({
     ...helperAnswers,
     '/containers/json': { body: [made('old', 5_000), made('new', 100)] },
     '/containers/old': { code: 204 },
   });
   await control.runBeside('c1', helper);
-  expect(calls(asked).filter((call) => call.startsWith('DELETE'))).toEqual([
+  expect(calls(requests).filter((call) => call.startsWith('DELETE'))).toEqual([
     'DELETE /containers/h1?force=true&v=true',
     'DELETE /containers/old?force=true&v=true',
   ]);
 });
 
 test('a command in a container returns stdout, stderr and the exit code', async () => {
-  const { control, asked } = await engineWith({
+  const { control, requests } = await engineWith({
     '/containers/c1/exec': { code: 201, body: { Id: 'e1' } },
     '/exec/e1/start': { body: frames([1, 'out\n'], [2, 'err\n']) },
     '/exec/e1/json': { body: { ExitCode: 4 } },
   });
   expect(await control.command('c1', ['id'])).toEqual({ exitCode: 4, output: 'out\nerr\n' });
   await control.command('c1', ['id'], { user: '0' });
-  const created = asked.filter(({ call }) => call.includes('/containers/c1/exec')).map(({ body }) => body);
+  const created = requests.filter(({ call }) => call.includes('/containers/c1/exec')).map(({ body }) => body);
   expect(created).toMatchObject([
     { Cmd: ['id'], AttachStdout: true, AttachStderr: true },
     { Cmd: ['id'], User: '0' },

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import type { Engine, EngineEvent } from '../../source/engine/types.ts';
 import { loadCapturedInspects } from './containers.ts';
+import { errorWith } from './error-with.ts';
 import { closesMidAnswer, hangs, httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
@@ -73,8 +74,8 @@ const refuses = (_: unknown, response: { writeHead(code: number): { end(text: st
   response.writeHead(500).end('{"message":"RWLayer of container broken is unexpectedly nil"}');
 
 test.each([
-  ['the engine refuses', refuses],
-  ['the engine tells nonsense', 'no JSON'],
+  ['the engine returns an error', refuses],
+  ['the engine returns invalid JSON', 'no JSON'],
 ])('a container for which %s does not hide the others', async (_, route) => {
   const routes = { ...inspected(['a']), '/containers/broken/json': route };
   const engine = await connected({ '/containers/json': listed(['broken', 'a']), ...routes });
@@ -115,7 +116,7 @@ test('events are parsed however the stream is chunked, and the end of the stream
   const reading = (async () => {
     for await (const one of engine.events(new AbortController().signal, () => opened++)) received.push(one);
   })();
-  await expect(reading).rejects.toMatchObject({ kind: 'closed', message: 'the event stream of the engine was lost' });
+  await expect(reading).rejects.toThrow(errorWith('closed', 'event stream'));
   expect(opened).toBe(1);
   expect(received.map(({ name, action, at }) => [name, action, at])).toEqual([
     ['n-a', 'kill', 1500],

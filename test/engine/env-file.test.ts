@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { readEnvFile } from '../../source/engine/env-file.ts';
+import { errorWith } from './error-with.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'paws-env-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -14,22 +15,22 @@ function read(text: string | Uint8Array, given: Record<string, string> = {}): Pr
 
 /** The expected values are those of `docker compose config` (2.26). */
 test.each([
-  ['a byte-order mark, lines of Windows', '\uFEFFA=1\r\n# größer\r\nB=2\r\n', { A: '1', B: '2' }],
+  ['a byte-order mark and Windows line endings', '\uFEFFA=1\r\n# größer\r\nB=2\r\n', { A: '1', B: '2' }],
   [
-    'blanks, also those of a web page',
+    'whitespace, including no-break spaces',
     '\u00A0A\u00A0=\u00A01\u00A0\nB = 2 \n\tC\t=\t3\t\n',
     { A: '1', B: '2', C: '3' },
   ],
-  ['YAML’s colon, `export`', 'A: 1\nexport B=2', { A: '1', B: '2' }],
+  ['a colon as the separator, and `export`', 'A: 1\nexport B=2', { A: '1', B: '2' }],
   [
-    'a comment begins after a blank',
+    'a comment starts only after a space',
     'A=1 # x\nB=p#w\nC= # c\nD="a # b" # c\n',
     { A: '1', B: 'p#w', C: '# c', D: 'a # b' },
   ],
-  ['no other quotes than these', 'A=`1`\nB=“2”\nC=\'3\'\nD="4"', { A: '`1`', B: '“2”', C: '3', D: '4' }],
-  ['more than one line', 'A="1\n2"\nB=3', { A: '1\n2', B: '3' }],
-  ['what is escaped', 'A="a\\tb\\"\\\\\\$B"\nB=\'a\\\'b\\n\'\nC=C:\\x', { A: 'a\tb"\\$B', B: "a'b\\n", C: 'C:\\x' }],
-  ['a name alone, or without a value', 'A\nB=\nC=3', { B: '', C: '3' }],
+  ['only single and double quotes are removed', 'A=`1`\nB=“2”\nC=\'3\'\nD="4"', { A: '`1`', B: '“2”', C: '3', D: '4' }],
+  ['a multi-line value', 'A="1\n2"\nB=3', { A: '1\n2', B: '3' }],
+  ['escape sequences', 'A="a\\tb\\"\\\\\\$B"\nB=\'a\\\'b\\n\'\nC=C:\\x', { A: 'a\tb"\\$B', B: "a'b\\n", C: 'C:\\x' }],
+  ['a bare name, and an empty value', 'A\nB=\nC=3', { B: '', C: '3' }],
 ])('%s', async (_, text, variables) => {
   expect(await read(text)).toEqual(variables);
 });
@@ -42,10 +43,13 @@ test('variables are interpolated, and the environment takes precedence', async (
 });
 
 test.each([
-  ['; as in an .ini\nA=1', 'line 1: this is no NAME=value'],
-  ['A=1\nMY NAME=secret', 'line 2: this is no NAME=value'],
-  ['A=1\n\nB="secret\nC=2', 'line 3: a quote is not closed'],
-  [Buffer.from('\uFEFFA=1', 'utf16le'), 'line 1: this is no NAME=value: save the file as UTF-8'],
-])('input that Compose rejects is rejected with its line number: %j', async (text, why) => {
-  await expect(read(text)).rejects.toMatchObject({ kind: 'usage', message: `${path}, ${why}` });
+  ['; as in an .ini\nA=1', /line 1: .*NAME=value$/],
+  ['A=1\nMY NAME=secret', /line 2: .*NAME=value$/],
+  ['A=1\n\nB="secret\nC=2', /line 3: .*quote/],
+  [Buffer.from('\uFEFFA=1', 'utf16le'), /line 1: .*NAME=value.*UTF-8/],
+])('input that Compose rejects is rejected with its line number: %j', async (text, values) => {
+  const reading = read(text);
+  await expect(reading).rejects.toThrow(errorWith('usage.invalid-env-file', values));
+  await expect(reading).rejects.toThrow(path);
+  await expect(reading).rejects.not.toThrow('secret');
 });

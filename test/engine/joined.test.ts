@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
+import { errorWith } from './error-with.ts';
 import { httpEngine, standardEngineRoutes } from './http-engine.ts';
 
 async function host(Name: string) {
@@ -44,7 +45,8 @@ test('containers of an unreachable host are not reported as gone, so their fault
   b.lose();
   expect(await engine.list()).toHaveLength(2);
   expect(engine.hosts?.views().map(({ problem }) => problem === null)).toEqual([true, false]);
-  for (const id of [b.id, 'never-seen']) await expect(engine.inspect(id)).rejects.toThrow('host b does not answer');
+  for (const id of [b.id, 'never-seen'])
+    await expect(engine.inspect(id)).rejects.toThrow(errorWith('no-engine.host-down', 'host b '));
   a.lose();
   await expect(engine.list()).rejects.toMatchObject({ kind: 'no-engine' });
 });
@@ -53,5 +55,5 @@ test("a project's hosts may be a list or a single address, and anything else is 
   const hosts = (text: string) => parseProjectFile(text, 'f', { WHO: 'ann' }).hosts;
   expect(hosts('hosts: [ssh://$WHO@a, ssh://b]')).toEqual(['ssh://ann@a', 'ssh://b']);
   expect(hosts('hosts: ssh://a')).toEqual(['ssh://a']);
-  expect(() => hosts('hosts: { a: ssh://a }')).toThrow('"hosts" must be an engine address');
+  expect(() => hosts('hosts: { a: ssh://a }')).toThrow(errorWith('usage.invalid-value', '"hosts"'));
 });

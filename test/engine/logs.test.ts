@@ -6,6 +6,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectEngine } from '../../source/engine/connect.ts';
 import { isNotFound } from '../../source/engine/request.ts';
 import type { Engine } from '../../source/engine/types.ts';
+import { errorWith } from './error-with.ts';
 import { closesMidAnswer, httpEngine, type Routes, standardEngineRoutes } from './http-engine.ts';
 
 async function connected(routes: Routes): Promise<Engine> {
@@ -66,14 +67,8 @@ test.each([true, false])(
       '/containers/none/logs': (_: unknown, response: ServerResponse) =>
         response.writeHead(501).end('{"message":"no"}'),
     });
-    await expect(engine.logs('none', { follow }, never)).rejects.toMatchObject({
-      kind: 'rejected',
-      message: 'its logging driver keeps nothing that can be read',
-    });
-    await expect(engine.logs('a', { follow }, never)).rejects.toMatchObject({
-      kind: 'rejected',
-      message: 'the engine refused (read logs)',
-    });
+    await expect(engine.logs('none', { follow }, never)).rejects.toThrow(errorWith('rejected.logs-unreadable'));
+    await expect(engine.logs('a', { follow }, never)).rejects.toThrow(errorWith('rejected', 'read logs'));
     expect(isNotFound(await engine.logs('gone', { follow }, never).catch((error: unknown) => error))).toBe(true);
   },
 );

@@ -73,8 +73,8 @@ test('without Compose, the builder gets only the stages that are needed', async 
 
 test("a failed build is reported with the builder's output", async () => {
   await expect(ensured({ label: null, compose: true, fails: true })).rejects.toMatchObject({
-    kind: 'rejected',
-    message: `building ${image} failed:\nfirst\nno space left`,
+    code: 'rejected.build-failed',
+    message: expect.stringMatching(/nettools:latest.*\nfirst\nno space left$/),
   });
 });
 

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import { memberAt } from '../../source/base/members.ts';
 import { parseProjectFile } from '../../source/engine/project-file.ts';
 import { listedStack } from '../../source/systems/find/listed.ts';
+import { errorWith } from './error-with.ts';
 
 const parse = (text: string) =>
   parseProjectFile(text, '/srv/.paws-top.yaml', { PASSWORD: 'pa$$word', HOST: '10.0.0.9' });
@@ -16,7 +17,7 @@ const found = async (text: string) =>
 
 test('the error about an unset variable reveals no part of the password', () => {
   const text = 'redis: { members: [a], password: "s3cr$et9" }';
-  expect(() => parse(text)).toThrow(/"redis.password" names a variable that is not set; write \$\$/);
+  expect(() => parse(text)).toThrow(errorWith('usage.unset-variable', /"redis.password".*\$\$/));
   expect(() => parse(text)).not.toThrow(/et9/);
 });
 
@@ -36,34 +37,41 @@ test('a setting without a value is treated as absent', async () => {
 });
 
 test.each([
-  ['# mine\nservice:\n  cache: redis', 2, /"service".*did you mean "services"/],
-  ['stack: a\nreddis: [a]', 2, /"reddis".*did you mean "redis"/],
-  ['redis:\n  member: [a]', 2, /"member".*did you mean "members"/],
-  ['services:\n  cache:\n    system: redis\n    passwort: x', 4, /"passwort".*did you mean "password"/],
-  ['patroni:\n  members: [a]\n  postgres:\n    usre: x', 4, /"usre".*did you mean "user"/],
-  ['app:\n  - http://a\n  - urll: http://b', 3, /"urll".*did you mean "url"/],
-  ['services:\n  a: redis\n  b: patorni', 3, /"patorni".*did you mean "patroni"/],
-  ['services:\n  a: &a { system: redis, prot: 1 }\n  b: { <<: *a }', 2, /"prot".*did you mean "port"/],
-  ['services: [cache]', 1, /"services" must be a mapping/],
-  ['services: { cache: { system: redis, port: six } }', 1, /"services.cache.port" must be a port/],
-  ['services: { cache: { system: redis, tls: maybe } }', 1, /"services.cache.tls" must be true or false/],
-  ['services: { db: { system: patroni, postgres: 5433 } }', 1, /"services.db.postgres" must be a mapping/],
-  ['redis:\n  - a:1\n  - b:99999', 3, /port/],
-  ['redis: []', 1, /must list members/],
-  ['services:\n\tcache: redis', 2, /not tabs/],
-  ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 2, /\{ is not closed/],
-  ['stack: a\nredis: [a, b\n\napp: http://a', 2, /\[ is not closed/],
-  ['stack: "a\nredis: [a]\napp: http://a', 1, /" is not closed/],
-  ['```yaml\nstack: a\n```', 1, /Markdown/],
-  ['stack: a\n---\nstack: b', 2, /second YAML document/],
-  [`stack: ${'['.repeat(50_000)}`, 1, /nested too deeply/],
-  [`stack:\n${'- '.repeat(5_000)}a`, 2, /nested too deeply/],
-  [`redis: [${'a,'.repeat(100_000)}]`, 1, /too large/],
-  ['app: &a [*a]', 1, /aliases/],
-  [`app: [&0 [a], ${Array.from({ length: 20 }, (_, n) => `&${n + 1} [*${n}, *${n}, *${n}]`)}]`, 1, /aliases/],
-  [`app: [&a ${'x'.repeat(100_000)}${', *a'.repeat(1_000)}]`, 1, /aliases/],
-])('invalid file %#: line $1, $2', (text, line, problem) => {
-  expect(() => parse(text)).toThrow(new RegExp(`^/srv/.paws-top.yaml, line ${line}: .*${problem.source}`));
+  ['# mine\nservice:\n  cache: redis', 2, 'unknown-key', /"service".*"services"\?/],
+  ['stack: a\nreddis: [a]', 2, 'unknown-key', /"reddis".*"redis"\?/],
+  ['redis:\n  member: [a]', 2, 'unknown-key', /"member".*"members"\?/],
+  ['services:\n  cache:\n    system: redis\n    passwort: x', 4, 'unknown-key', /"passwort".*"password"\?/],
+  ['patroni:\n  members: [a]\n  postgres:\n    usre: x', 4, 'unknown-key', /"usre".*"user"\?/],
+  ['app:\n  - http://a\n  - urll: http://b', 3, 'unknown-key', /"urll".*"url"\?/],
+  ['services:\n  a: redis\n  b: patorni', 3, 'invalid-value', /"patorni".*"patroni"\?/],
+  ['services:\n  a: &a { system: redis, prot: 1 }\n  b: { <<: *a }', 2, 'unknown-key', /"prot".*"port"\?/],
+  ['services: [cache]', 1, 'invalid-value', /"services".*mapping/],
+  ['services: { cache: { system: redis, port: six } }', 1, 'invalid-value', /"services.cache.port".*65535/],
+  ['services: { cache: { system: redis, tls: maybe } }', 1, 'invalid-value', /"services.cache.tls".*true or false/],
+  ['services: { db: { system: patroni, postgres: 5433 } }', 1, 'invalid-value', /"services.db.postgres".*mapping/],
+  ['redis:\n  - a:1\n  - b:99999', 3, 'invalid-value', /port/],
+  ['redis: []', 1, 'invalid-value', /members/],
+  ['redis: { user: a }', 1, 'missing-key', /"redis.members"/],
+  ['services:\n\tcache: redis', 2, 'invalid-yaml', /tabs/],
+  ['stack: a\nservices: { cache: redis\n\n\napp: http://a', 2, 'invalid-yaml', /\{.*closed/],
+  ['stack: a\nredis: [a, b\n\napp: http://a', 2, 'invalid-yaml', /\[.*closed/],
+  ['stack: "a\nredis: [a]\napp: http://a', 1, 'invalid-yaml', /".*closed/],
+  ['```yaml\nstack: a\n```', 1, 'invalid-yaml', /Markdown/],
+  ['stack: a\n---\nstack: b', 2, 'invalid-yaml', /second/],
+  [`stack: ${'['.repeat(50_000)}`, 1, 'file-too-large', /64 levels/],
+  [`stack:\n${'- '.repeat(5_000)}a`, 2, 'file-too-large', /64 levels/],
+  [`redis: [${'a,'.repeat(100_000)}]`, 1, 'file-too-large', /50000/],
+  ['app: &a [*a]', 1, 'file-too-large', /aliases/],
+  [
+    `app: [&0 [a], ${Array.from({ length: 20 }, (_, n) => `&${n + 1} [*${n}, *${n}, *${n}]`)}]`,
+    1,
+    'file-too-large',
+    /aliases/,
+  ],
+  [`app: [&a ${'x'.repeat(100_000)}${', *a'.repeat(1_000)}]`, 1, 'file-too-large', /aliases/],
+])('invalid file %#: line $1, $2', (text, line, code, values) => {
+  const message = new RegExp(`^/srv/.paws-top.yaml, line ${line}: .*${values.source}`);
+  expect(() => parse(text)).toThrow(errorWith(`usage.${code}`, message));
 });
 
 test.each([

@@ -16,7 +16,7 @@ test('the error for a folder that cannot be created names the folder', async () 
   writeFileSync(join(folder, 'file'), '');
   const state = join(folder, 'file', 'paws-top');
   await expect(writePrivately(join(state, 'faults'), '')).rejects.toMatchObject({
-    kind: 'precondition',
+    code: 'precondition.state-dir-unwritable',
     message: expect.stringContaining(state),
   });
 });
@@ -24,7 +24,7 @@ test('the error for a folder that cannot be created names the folder', async () 
 test('a full disk is reported with the directory', async () => {
   const folder = temporaryFolder();
   await expect(withStateDir(folder, () => writeFile('/dev/full', 'x'))).rejects.toMatchObject({
-    kind: 'precondition',
+    code: 'precondition.state-dir-unwritable',
     message: expect.stringContaining(folder),
     cause: { code: 'ENOSPC' },
   });

@@ -104,7 +104,7 @@ test('unwatched and invalid events are parsed as null', () => {
 test.each([
   ['unhealthy', ['health_status: unhealthy']],
   ['restarted', ['die', 'start']],
-  ['paused, which the engine takes for unhealthy without a word', ['pause', 'unpause']],
+  ['paused, which silently makes it unhealthy', ['pause', 'unpause']],
 ])('a health status is reported once, and again after the container was %s', (_, between) => {
   const isNew = dropRepeatedHealth();
   const healthy = 'health_status: healthy';

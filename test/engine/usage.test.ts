@@ -13,6 +13,7 @@ import {
   withoutCache,
 } from '../../source/engine/cgroup.ts';
 import { computeUsageRates, fromStats, usageSampler } from '../../source/engine/usage.ts';
+import { errorWith } from './error-with.ts';
 
 const id = 'f00d'.repeat(16);
 const netDev = `Inter-|   Receive                                                |  Transmit
@@ -179,7 +180,7 @@ test('cgroup v1 stats are parsed, and those of a stopped container throw', () =>
   });
   expect(() =>
     fromStats({ read: '0001-01-01T00:00:00Z', cpu_stats: { cpu_usage: { total_usage: 0 } }, memory_stats: {} }, 0),
-  ).toThrow(/does not run/);
+  ).toThrow(errorWith('not-running'));
 });
 
 test('a stats response from Docker 20.10 is parsed', () => {

@@ -17,14 +17,14 @@ test('the last duplicate key wins', () => {
 const tenfold = [...'bcdefgh'].map((name, at) => `${name}: &${name} [${`*${'abcdefg'[at]},`.repeat(10)}]`).join('\n');
 
 test.each([
-  ['a string without its end', 'password: "secret\n\tx'],
-  ['an alias of nothing', 'password: *secret'],
-  ['aliases of aliases, ten million in the end', `a: &a [secret]\n${tenfold}`],
-  ['a merge of what is no map', '<<: secret'],
-  ['two documents', 'a: 1\n---\nb: 2'],
+  ['an unterminated string', 'password: "secret\n\tx'],
+  ['an alias without an anchor', 'password: *secret'],
+  ['an alias bomb of ten million values', `a: &a [secret]\n${tenfold}`],
+  ['a merge of a scalar', '<<: secret'],
+  ['a file with two documents', 'a: 1\n---\nb: 2'],
   ['a list', '- secret'],
-  ['no more than a word', 'secret'],
-  ['nothing', ''],
+  ['a single word', 'secret'],
+  ['an empty file', ''],
 ])('%s is parsed as null', (_, text) => {
   expect(parseYaml(text)).toBe(null);
 });

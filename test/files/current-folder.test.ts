@@ -9,6 +9,7 @@ import { readShippedSettings } from '../../source/engine/compose/shipped-setting
 import type { ContainerDetails } from '../../source/engine/types.ts';
 import { loadProjectConfig } from '../../source/systems/find/project-config.ts';
 import { survey } from '../../source/systems/find/survey.ts';
+import { errorWith } from '../engine/error-with.ts';
 import { details, fakeEngine } from '../helpers/fake-engine.ts';
 
 let root: string;
@@ -53,7 +54,7 @@ describe('.paws-top.yaml in the current directory', () => {
   });
 
   test.each([
-    ['another stack is watched', () => [redis('cache', 'paws', { [folderLabel]: elsewhere() })]],
+    ['another stack is monitored', () => [redis('cache', 'paws', { [folderLabel]: elsewhere() })]],
     ['it belongs to another running stack', () => [shipped(), redis('cache', 'shop', { [folderLabel]: here() })]],
   ])('is ignored with a warning when %s', async (_, containers) => {
     writeFileSync(here('.paws-top.yaml'), 'etcd: ["127.0.0.1:1"]');
@@ -66,7 +67,7 @@ describe('.paws-top.yaml in the current directory', () => {
     for (const _ of [1, 2]) expect((await discoverStack('paws', shipped(), shipped('other'))).access).toHaveLength(1);
     expect(warnings).toEqual([
       expect.stringMatching(/line 1: .*"slak".*did you mean "slack"/),
-      expect.stringMatching(/line 4: there is no service "othre".*did you mean "other"/),
+      expect.stringMatching(/line 4: .*"othre".*"other"\?/),
     ]);
   });
 
@@ -76,7 +77,7 @@ describe('.paws-top.yaml in the current directory', () => {
     expect(path).toBe(here('.paws-top.yaml'));
     expect(text).toContain(`$schema=${join(composeDir(), 'schemas/paws-top.schema.json')}\n`);
     vi.spyOn(process, 'cwd').mockReturnValue(composeDir());
-    expect(() => buildProjectFile(topology, [shipped()])).toThrow(/inside the installed package/);
+    expect(() => buildProjectFile(topology, [shipped()])).toThrow(errorWith('precondition.inside-package'));
   });
 });
 

@@ -76,12 +76,12 @@ test('if that file has become invalid, only the shipped stack is healed without 
   await journal().write(entry);
   expect(await heal(shipped)).toBe('found');
   expect(warnings).toEqual([expect.stringContaining('.paws-top.yaml, line 1')]);
-  await expect(heal({})).rejects.toMatchObject({ kind: 'usage' });
+  await expect(heal({})).rejects.toMatchObject({ code: 'usage.invalid-yaml' });
 });
 
 test('an invalid list of hosts stops other commands, but not heal', async () => {
   enter('own', 'hosts: [');
-  await expect(withHosts(defaultFlags, 'status', {})).rejects.toMatchObject({ kind: 'usage' });
+  await expect(withHosts(defaultFlags, 'status', {})).rejects.toMatchObject({ code: 'usage.invalid-yaml' });
   expect((await withHosts(defaultFlags, 'heal', {})).host).toBeUndefined();
 });
 

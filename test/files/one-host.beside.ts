@@ -74,7 +74,7 @@ describe('Redis with Sentinels', () => {
   });
 
   test.each([
-    ['{ break: kill, target: n9 }', /line 3: there is no member "n9"/],
+    ['{ break: kill, target: n9 }', /line 3: unknown member "n9"/],
     ['{ drill: redis-switchover, expect: { patroni: { outage: 5s } } }', /line 3: .*has no patroni/],
     ['{ drill: redis-switchover, expect: { app: { outage: 5s } } }', /line 3: .*no application/],
   ])('a drill file with the invalid later step %s is rejected before anything is changed', async (step, problem) => {
@@ -94,7 +94,7 @@ describe('Redis with Sentinels', () => {
     const healthy = await json<Diagnosis>(config, 'doctor');
     expect(healthy.stack).toBe('cache');
     expect(healthy.findings.map(({ check }) => check)).toContain('redis.persistence');
-    expect(healthy.unread).toContainEqual(expect.stringMatching(/n1.*only their addresses/));
+    expect(healthy.unread).toContainEqual(expect.stringMatching(/n1.*listed by address/));
     await stop(master);
     const { findings } = await json<Diagnosis>(config, 'doctor');
     expect(findings).toContainEqual(expect.objectContaining({ check: 'machine.listed-member', subject: 'n1' }));
@@ -142,6 +142,6 @@ postgresql:
     const { verdict, patroni } = await json<Report>(config, 'status', '--wait', '--timeout', '90');
     expect(verdict).toEqual({ level: 'ok', reasons: [] });
     expect(patroni?.members.map(({ postgres }) => postgres.reading)).toEqual(['ok', 'ok']);
-    expect((await json<Diagnosis>(config, 'doctor')).unread).toEqual([expect.stringContaining('only their addresses')]);
+    expect((await json<Diagnosis>(config, 'doctor')).unread).toEqual([expect.stringContaining('listed by address')]);
   });
 });

@@ -2,18 +2,19 @@ import { expect, test } from 'vitest';
 import { moveLeadership } from '../../../source/actions/profile/leave-leadership.ts';
 import { removeServices, sortInRemovalOrder } from '../../../source/actions/profile/leave-remove.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
+import { errorWith } from '../../engine/error-with.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 import { fakeActionDependencies } from '../fake-means.ts';
 import { fakePatroni } from '../fake-patroni.ts';
 
 const core = new Set(['etcd1', 'etcd2', 'etcd3', 'patroni1', 'redis1']);
-const onTheLast = { patroniLeader: 'patroni3', redisMaster: 'redis1' };
+const leadersOnThirdNode = { patroniLeader: 'patroni3', redisMaster: 'redis1' };
 
 /** The full stack with patroni3 as leader. Successive switchover requests get the HTTP statuses in `answers`. */
 async function stack(syncStandby: string, answers: readonly number[]) {
   const left = [...answers];
   let confirming = [syncStandby];
-  const asked: string[] = [];
+  const requests: string[] = [];
   const config: Record<string, unknown> = { ttl: 20 };
   const { access } = await fakePatroni({
     config,
@@ -28,7 +29,7 @@ async function stack(syncStandby: string, answers: readonly number[]) {
       return { state: 'running', role, patroni: { name: member, scope: 'paws', version: '4.0.7' } };
     },
     onChange({ member, request, body }) {
-      asked.push(`${member} ${request} ${JSON.stringify(body)}`);
+      requests.push(`${member} ${request} ${JSON.stringify(body)}`);
       if (request === 'PATCH /config') {
         const count = (body as { synchronous_node_count: number | null }).synchronous_node_count;
         if (count === null) delete config.synchronous_node_count;
@@ -38,7 +39,9 @@ async function stack(syncStandby: string, answers: readonly number[]) {
       }
       const status = left.shift() ?? 200;
       if (status === 200) {
-        world.change(healthySnapshot({}, { ...onTheLast, patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }));
+        world.change(
+          healthySnapshot({}, { ...leadersOnThirdNode, patroniLeader: 'patroni1', syncStandbys: ['patroni2'] }),
+        );
       }
       const messages: Record<number, string> = {
         200: 'switched over',
@@ -47,7 +50,9 @@ async function stack(syncStandby: string, answers: readonly number[]) {
       return { status, body: messages[status] ?? 'no good candidates have been found' };
     },
   });
-  const world = fakeActionDependencies(healthySnapshot({}, { ...onTheLast, syncStandbys: [syncStandby] }), { access });
+  const world = fakeActionDependencies(healthySnapshot({}, { ...leadersOnThirdNode, syncStandbys: [syncStandby] }), {
+    access,
+  });
   const steps: string[] = [];
   const move = () =>
     moveLeadership({
@@ -57,19 +62,19 @@ async function stack(syncStandby: string, answers: readonly number[]) {
       signal: new AbortController().signal,
       onStep: (step) => steps.push(step),
     });
-  return { move, asked, steps, config, calls: world.calls };
+  return { move, requests, steps, config, calls: world.calls };
 }
 
 const switchover = 'patroni3 POST /switchover {"leader":"patroni3","candidate":"patroni1"}';
 
 test('a candidate that is not the sync standby is made one for the duration of the switchover', async () => {
-  const { move, asked, steps, config, calls } = await stack('patroni2', [200]);
+  const { move, requests, steps, config, calls } = await stack('patroni2', [200]);
   expect(await move()).toMatchObject([{ system: 'patroni', from: 'patroni3', to: 'patroni1' }]);
   expect(steps).toEqual(['patroni-sync', 'patroni-switchover']);
-  expect(asked.slice(0, 2)).toEqual(['patroni3 PATCH /config {"synchronous_node_count":2}', switchover]);
-  expect(asked[2]).toContain('PATCH /config {"synchronous_node_count":null}');
+  expect(requests.slice(0, 2)).toEqual(['patroni3 PATCH /config {"synchronous_node_count":2}', switchover]);
+  expect(requests[2]).toContain('PATCH /config {"synchronous_node_count":null}');
   expect(config).toEqual({ ttl: 20 });
-  expect(calls).toContain('keep leadership moves to those that stay');
+  expect(calls).toContainEqual(expect.stringMatching(/^keep /));
 });
 
 test('the candidate is made a sync standby again if Patroni has replaced it in the meantime', async () => {
@@ -118,10 +123,12 @@ test('containers are stopped and removed one by one; a missing one is ignored an
   const ran: string[] = [];
   const cli: RunSubprocess = async (argv) => {
     ran.push(argv.join(' '));
-    const stderr = argv[1] === 'gone' ? 'Error: No such container: gone' : argv[1] === 'stuck' ? 'it resists' : '';
+    const stderr = argv[1] === 'gone' ? 'Error: No such container: gone' : argv[1] === 'stuck' ? 'device busy' : '';
     return { exitCode: stderr === '' ? 0 : 1, stdout: '', stderr };
   };
   const leavers = ['one', 'gone', 'stuck', 'last'].map((name) => ({ name, service: name }));
-  await expect(removeServices({ cli, leavers })).rejects.toThrow('stopping stuck failed: it resists');
+  await expect(removeServices({ cli, leavers })).rejects.toThrow(
+    errorWith('rejected.command-failed', /stuck.*device busy/),
+  );
   expect(ran).toEqual(['stop one', 'rm one', 'stop gone', 'rm gone', 'stop stuck']);
 });

@@ -11,9 +11,10 @@ import {
   requiredRedisServices,
   requiredRedisServicesByRole,
 } from '../../../source/systems/redis/last-master.ts';
+import { errorWith } from '../../engine/error-with.ts';
 
 const shipped = parseComposeFile(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'), {});
-if (shipped === null) throw new Error('the shipped compose file is none');
+if (shipped === null) throw new Error('the shipped compose file is invalid');
 const file = shipped;
 const keys = file.services.flatMap(({ volumes }) => volumes.map(({ name }) => name));
 const rosterWithout = (...gone: string[]) =>
@@ -30,7 +31,7 @@ test('if no member of the profile may lead, the last leader is needed, or its st
   const both = past({ leader: 'patroni3', quorum: 0, sync_standby: 'patroni2' });
   expect(requiredPatroniMembers(both, roster)).toEqual({
     services: ['patroni3'],
-    why: 'Patroni lets only patroni3 and patroni2 lead',
+    why: expect.stringContaining('patroni3 and patroni2'),
   });
   expect(requiredPatroniMembers(both, rosterWithout('patroni3')).services).toEqual(['patroni2']);
 });
@@ -59,7 +60,7 @@ test('if all eligible leaders have lost their data, no extra service starts and 
     rosterWithout('patroni3'),
   );
   expect(services).toEqual([]);
-  expect(why).toContain('patroni3 lead, whose data is gone');
+  expect(why).toMatch(/patroni3.* data /);
   expect(why).toContain('--candidate patroni1');
 });
 
@@ -81,7 +82,7 @@ test('without synchronous mode the last leader is needed, found by leader key or
 
 const view = (host: string, epoch: number) => {
   const seen = parseSavedSentinelState(`sentinel monitor paws ${host} 6379 2\nsentinel config-epoch paws ${epoch}\n`);
-  if (seen === null) throw new Error('a Sentinel names a master');
+  if (seen === null) throw new Error('the Sentinel state has no master');
   return seen;
 };
 const redisServicesOutsideProfile = ['redis2', 'redis3', 'sentinel1', 'sentinel2', 'sentinel3'];
@@ -90,7 +91,7 @@ test('the Sentinel with the newest epoch wins over one that missed the failover'
   const views = [view('172.28.3.1', 0), view('172.28.3.3', 2), view('172.28.3.2', 1)];
   expect(requiredRedisServices(views, roster)).toEqual({
     services: redisServicesOutsideProfile,
-    why: 'the last Redis master is redis3',
+    why: expect.stringContaining('redis3'),
   });
   expect(requiredRedisServices([view('172.28.3.1', 3), view('172.28.3.3', 2)], roster)).toEqual({
     services: [],
@@ -114,12 +115,14 @@ test('a replica whose master is outside the profile needs the other nodes; a mas
 test('if the last master’s data is gone, no outdated node replaces it automatically', () => {
   const { services, why } = requiredRedisServicesByRole(['172.28.3.3'], rosterWithout('redis3'));
   expect(services).toEqual([]);
-  expect(why).toContain('the last Redis master was redis3, and its data is gone');
+  expect(why).toMatch(/redis3.* data /);
 });
 
 test('a failure to list volumes is an error, not an empty list', async () => {
   const run: RunSubprocess = async () => ({ exitCode: 1, stdout: '', stderr: 'no such engine' });
-  await expect(volumesOf(run, 'paws')).rejects.toThrow('volume ls failed: no such engine');
+  await expect(volumesOf(run, 'paws')).rejects.toThrow(
+    errorWith('rejected.command-failed', /volume ls.*no such engine/),
+  );
 });
 
 test('the Sentinels’ saved state is read from their volumes, read-only and without network', async () => {

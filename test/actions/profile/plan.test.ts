@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { loadOperableSystems } from '../../../source/actions/operable-systems.ts';
-import { isSettling, type ProfileFacts } from '../../../source/actions/profile/facts.ts';
+import { createBlocker, isSettling, type ProfileFacts } from '../../../source/actions/profile/facts.ts';
 import { planProfile } from '../../../source/actions/profile/plan.ts';
 import { type ComposeFile, parseComposeFile } from '../../../source/engine/compose/compose-file.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
@@ -11,7 +11,7 @@ import * as h from '../../helpers/snapshots.ts';
 
 const read = (text: string): ComposeFile => {
   const file = parseComposeFile(text, {});
-  if (file === null) throw new Error('that is no compose file');
+  if (file === null) throw new Error('not a compose file');
   return file;
 };
 const shipped = read(readFileSync(join(import.meta.dirname, '../../../compose/compose.yaml'), 'utf8'));
@@ -35,14 +35,14 @@ function factsOf(snapshot: Snapshot, more: Partial<ProfileFacts> = {}): ProfileF
   };
 }
 const full = (shape: Parameters<typeof h.healthySnapshot>[1] = {}) => h.healthySnapshot({}, shape);
-const onTheLast = { patroniLeader: 'patroni3', syncStandbys: ['patroni2'], redisMaster: 'redis3' };
+const leadersOnThirdNode = { patroniLeader: 'patroni3', syncStandbys: ['patroni2'], redisMaster: 'redis3' };
 const stepsOf = (facts: ProfileFacts, wanted: string) =>
   planProfile(facts, wanted).steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim());
 
 const clients = ['remove backend', 'remove sentinel3', 'remove sentinel2', 'remove sentinel1'];
 
 test('scaling down moves both leaders before anything stops, and stops the former leader before the sync standby', () => {
-  const plan = planProfile(factsOf(full(onTheLast)), 'minimal');
+  const plan = planProfile(factsOf(full(leadersOnThirdNode)), 'minimal');
   expect(plan.steps.map(({ kind, names }) => `${kind} ${names.join(' ')}`.trim())).toEqual([
     'patroni-sync patroni1',
     'patroni-switchover patroni1 patroni3',
@@ -63,12 +63,12 @@ test('scaling down moves both leaders before anything stops, and stops the forme
 
 test('each step shows its request or command, and a temporary setting shows the value it is restored to', () => {
   const plan = planProfile(
-    factsOf(full(onTheLast), { settings: { patroni: { synchronous_node_count: 1 } } }),
+    factsOf(full(leadersOnThirdNode), { settings: { patroni: { synchronous_node_count: 1 } } }),
     'minimal',
   );
   const literal = (kind: string) => plan.steps.find((step) => step.kind === kind)?.literal;
-  expect(literal('patroni-sync')).toBe(
-    'PATCH /config {"synchronous_node_count":2}; once it leads, as it was before: PATCH /config {"synchronous_node_count":1}',
+  expect(literal('patroni-sync')).toMatch(
+    /^PATCH \/config \{"synchronous_node_count":2\}; .*PATCH \/config \{"synchronous_node_count":1\}$/,
   );
   expect(literal('patroni-switchover')).toBe('POST /switchover {"leader":"patroni3","candidate":"patroni1"}');
   expect(literal('redis-switchover')).toContain('SENTINEL FAILOVER paws');
@@ -116,7 +116,7 @@ test('scaling up starts the missing services and leaves running ones untouched',
     'docker compose --project-name paws --profile full up --detach --no-build --no-recreate patroni2 patroni3 redis2 redis3 sentinel1 sentinel2 sentinel3 backend',
   );
   expect(plan.moves).toEqual([]);
-  expect(plan.effects).toContain('nothing is interrupted: what runs is not touched');
+  expect(plan.effects).toContainEqual(expect.stringContaining('no downtime'));
 });
 
 test('the plan for the active profile is empty', () => {
@@ -149,7 +149,7 @@ test('a stopped container is started if it is in the profile, and removed if it 
 });
 
 test('a stopped member that remains is started and then takes over', () => {
-  const snapshot = h.having(full(onTheLast), h.stopped('redis1'));
+  const snapshot = h.having(full(leadersOnThirdNode), h.stopped('redis1'));
   expect(stepsOf(factsOf(snapshot), 'minimal').slice(0, 4)).toEqual([
     'start redis1',
     'patroni-sync patroni1',
@@ -182,34 +182,37 @@ test('memory needs come from measurements or else limits, and removed services f
     availableBytes: 4_096 * MiB,
   });
   const tight = planProfile({ ...up, knownMemory, availableBytes: 100 * MiB }, 'full');
-  expect(tight.effects).toContain('this machine has 100M of memory left, and what starts needs 210M');
+  expect(tight.effects).toContainEqual(expect.stringMatching(/210M.*100M/));
   const backend = full().containers.find(({ service }) => service === 'backend')?.usage.value?.memoryBytes;
   const down = planProfile(factsOf(h.healthySnapshot({ profile: 'backend' })), 'minimal').memory;
   expect(down).toMatchObject({ needsBytes: 0, freesBytes: backend, measured: true });
 });
 
+const busy = { inTheWay: [createBlocker('precondition.busy', 'run paws-top heal')] };
 test.each([
+  ['a fault in the journal', full(), busy, 'busy', /paws-top heal/],
+  ['a paused container', h.having(full(), h.paused('redis2')), {}, 'paused', /^redis2 /],
+  ['an unresponsive member that remains', h.having(full(), h.silent('etcd1')), {}, 'member-unresponsive', /^etcd1 /],
+  ['a missing leader', h.having(full(), h.noLeader), {}, 'cannot-remove-members', /Patroni.*no leader/],
   [
-    'a fault in the journal',
-    full(),
-    { inTheWay: ['a fault is still in the journal (x): run paws-top heal'] },
-    /journal/,
+    'a lack of Sentinels',
+    { ...full(leadersOnThirdNode), sentinel: null },
+    {},
+    'cannot-remove-members',
+    /redis3.*no Sentinel/,
   ],
-  ['a paused container', h.having(full(), h.paused('redis2')), {}, /^redis2 is paused: resume it first$/],
-  ['a silent member that stays', h.having(full(), h.silent('etcd1')), {}, /^etcd1 stays, but does not answer/],
-  ['nobody leads', h.having(full(), h.noLeader), {}, /^nobody leads Patroni/],
-  ['no Sentinel', { ...full(onTheLast), sentinel: null }, {}, /^redis3 is Redis' master and leaves, and no Sentinel/],
-] as const)('%s blocks a change to a smaller profile', (_, snapshot, more, why) => {
-  expect(planProfile(factsOf(snapshot, more), 'minimal').missing).toEqual(
-    expect.arrayContaining([expect.stringMatching(why)]),
-  );
+] as const)('%s blocks a change to a smaller profile', (_, snapshot, more, code, values) => {
+  const { missing, missingCodes } = planProfile(factsOf(snapshot, more), 'minimal');
+  const blockers = missing.map((message, index) => [missingCodes[index], message]);
+  expect(blockers).toContainEqual([`precondition.${code}`, expect.stringMatching(values)]);
 });
 
 test('if the core is not running, the plan advises running up', () => {
-  const nothing = factsOf(full(), { seen: null, containers: [], inTheWay: ['a port is taken'] });
-  expect(planProfile(nothing, 'minimal').missing).toEqual([
-    '"paws" does not run, or not all of its core: run paws-top up minimal, which also knows who may lead',
-  ]);
+  const inTheWay = [createBlocker('precondition.port-in-use', 'a port is in use')];
+  expect(planProfile(factsOf(full(), { seen: null, containers: [], inTheWay }), 'minimal')).toMatchObject({
+    missingCodes: ['precondition.stack-not-running'],
+    missing: [expect.stringContaining('paws-top up minimal')],
+  });
 });
 
 const foreign = read(`
@@ -234,19 +237,14 @@ test('with a third-party compose file, the Compose steps are planned and unknown
     'await',
   ]);
   expect(plan).toMatchObject({ from: 'work', missing: [] });
-  expect(plan.unknown).toEqual([
-    'no etcd, Patroni or Redis was recognised: what leads, and what would be lost, is not known',
-    'what worker is doing is not known: stopped as Compose would',
-  ]);
+  expect(plan.unknown).toEqual([expect.stringContaining('etcd, Patroni or Redis'), expect.stringMatching(/^worker /)]);
   const fresh = planProfile(factsOf(full(), { project, containers: [], seen: null }), 'work');
   expect(fresh).toMatchObject({ from: null, missing: [], steps: [{ kind: 'start', names: ['web', 'worker'] }, {}] });
 });
 
 test('in strict synchronous mode, a plan that leaves only one member is refused', () => {
   const strict = factsOf(full(), { settings: { patroni: { synchronous_mode_strict: true } } });
-  expect(planProfile(strict, 'minimal').missing).toEqual([
-    'patroni1 alone would take no writes, since Patroni has synchronous_mode_strict: take that setting out first',
-  ]);
+  expect(planProfile(strict, 'minimal').missing).toEqual([expect.stringMatching(/patroni1.*synchronous_mode_strict/)]);
   expect(planProfile(strict, 'full').missing).toEqual([]);
 });
 
@@ -258,9 +256,7 @@ test('a plan that would cost etcd its quorum is refused, since stopped members s
     ),
   );
   const plan = planProfile(factsOf(full(), { project: { name: 'paws', file: smaller, own: true } }), 'minimal');
-  expect(plan.missing).toEqual([
-    'etcd works with 2 of its 3 members, and only etcd1 stays: take the others out of it first (etcdctl member remove ID)',
-  ]);
+  expect(plan.missing).toEqual([expect.stringMatching(/2 of its 3 .*etcd1.*etcdctl member remove/)]);
 });
 
 test('remaining Sentinels are reset after Redis nodes are removed', () => {

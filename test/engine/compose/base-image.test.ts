@@ -10,6 +10,7 @@ import {
 } from '../../../source/engine/compose/base-image.ts';
 import type { RunSubprocess } from '../../../source/engine/run.ts';
 import type { Machine } from '../../../source/engine/setup/setup-machine.ts';
+import { errorWith } from '../error-with.ts';
 
 const machine: Machine = {
   platform: 'linux',
@@ -28,10 +29,10 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(workFolder, { recursive: true }));
 
-type World = { images?: string[]; pull?: number; failing?: string };
+type Scenario = { images?: string[]; pull?: number; failing?: string };
 
 /** Fake programs that record their calls. The engine has `images`, and a pull exits with code `pull`. */
-function fakePrograms({ images = [], pull = 1, failing }: World) {
+function fakePrograms({ images = [], pull = 1, failing }: Scenario) {
   const ran: string[] = [];
   const exitCodeOf = (line: string) => {
     if (line.includes(' inspect ')) return images.some((name) => line.endsWith(` ${name}`)) ? 0 : 1;
@@ -48,9 +49,9 @@ function fakePrograms({ images = [], pull = 1, failing }: World) {
   return { ran, run, cli: ((argv, options) => run(['docker', ...argv], options)) as RunSubprocess };
 }
 
-function ensure(situation: World, change: { wanted?: string; machine?: Machine } = {}) {
+function ensure(situation: Scenario, change: { wanted?: string; machine?: Machine } = {}) {
   const { ran, run, cli } = fakePrograms(situation);
-  const said: string[] = [];
+  const printed: string[] = [];
   const options = {
     wanted: undefined,
     machine,
@@ -58,9 +59,9 @@ function ensure(situation: World, change: { wanted?: string; machine?: Machine }
     run,
     cli,
     workFolder,
-    say: (line: string) => said.push(line),
+    say: (line: string) => printed.push(line),
   };
-  return { ran, said, done: ensureBaseImage(options) };
+  return { ran, printed, done: ensureBaseImage(options) };
 }
 
 test('an image configured by the user is used unchanged', async () => {
@@ -70,9 +71,9 @@ test('an image configured by the user is used unchanged', async () => {
 });
 
 test.each([
-  ['Debian’s image that is here', { images: ['debian:trixie-slim', 'paws-top/base:trixie'] }, 'debian:trixie-slim'],
-  ['our own that is here', { images: ['paws-top/base:trixie'] }, 'paws-top/base:trixie'],
-  ['Debian’s image that can be pulled', { pull: 0 }, 'debian:trixie-slim'],
+  ['the local Debian image', { images: ['debian:trixie-slim', 'paws-top/base:trixie'] }, 'debian:trixie-slim'],
+  ['the locally built image', { images: ['paws-top/base:trixie'] }, 'paws-top/base:trixie'],
+  ['the pulled Debian image', { pull: 0 }, 'debian:trixie-slim'],
 ])('%s is used, and nothing is built', async (_, situation, name) => {
   const { ran, done } = ensure(situation, { wanted: 'debian:trixie-slim' });
   expect(await done).toBe(name);
@@ -80,7 +81,7 @@ test.each([
 });
 
 test("if the pull fails, the image is built from this machine's mirror and given paws-top's own name", async () => {
-  const { ran, said, done } = ensure({});
+  const { ran, printed, done } = ensure({});
   expect(await done).toBe('paws-top/base:trixie');
   const made = ran.find((line) => line.includes('--variant=minbase'));
   expect(made).toMatch(/ trixie \S+\.tar http:\/\/mirror\.example\/debian$/);
@@ -88,7 +89,7 @@ test("if the pull fails, the image is built from this machine's mirror and given
     expect.stringMatching(/ paws-top\/base:trixie$/),
   ]);
   expect(ran.filter((line) => /^docker (tag|import).*debian:trixie/.test(line))).toEqual([]);
-  expect(said).toContain('debian:trixie-slim cannot be pulled; making paws-top/base:trixie instead');
+  expect(printed).toContainEqual(expect.stringMatching(/debian:trixie-slim.*paws-top\/base:trixie/));
   expect(readdirSync(workFolder)).toEqual([]);
 });
 
@@ -144,14 +145,14 @@ test('ending a build that is no longer needed aborts it and removes its files', 
 test('the folders of an interrupted run and of a failed build are removed', async () => {
   mkdirSync(join(workFolder, 'base-image-old'));
   const { ran, done } = ensure({ failing: 'mmdebstrap --variant' });
-  await expect(done).rejects.toMatchObject({ kind: 'rejected', message: expect.stringContaining('it went wrong') });
+  await expect(done).rejects.toThrow(errorWith('rejected.command-failed', 'it went wrong'));
   expect(readdirSync(workFolder)).toEqual([]);
   expect(ran.filter((line) => line.startsWith('rm')).every((line) => line.includes('--one-file-system'))).toBe(true);
 });
 
 test.each([
-  ['can be made', true, 20_000],
-  ['cannot be made', false, 300_000],
+  ['can be built', true, 20_000],
+  ['cannot be built', false, 300_000],
 ])('if an image %s locally, the pull gets the matching timeout', async (_, root, expected) => {
   const timeouts: unknown[] = [];
   const cli: RunSubprocess = async (argv, options) => {
@@ -164,10 +165,10 @@ test.each([
 });
 
 test.each([
-  ['Debian’s image', 'debian:trixie-slim', ''],
-  ['our own', 'paws-top/base:trixie', ''],
-  ['none that is named', undefined, ''],
-  ['another', 'debian:sid', 'debian:sid'],
+  ['the Debian image', 'debian:trixie-slim', ''],
+  ['the locally built image', 'paws-top/base:trixie', ''],
+  ['an unset image', undefined, ''],
+  ['another image', 'debian:sid', 'debian:sid'],
 ])('%s is classified as the default base image or as a different one', (_, wanted, kind) => {
   expect(baseKind(wanted)).toBe(kind);
 });
@@ -175,7 +176,7 @@ test.each([
 test('a non-root user gets an error with the commands to run', async () => {
   const { done } = ensure({ pull: 124 }, { machine: { ...machine, root: false } });
   await expect(done).rejects.toMatchObject({
-    kind: 'precondition',
-    message: expect.stringMatching(/not done within 300 s[\s\S]*PAWS_BASE_IMAGE[\s\S]*sudo mmdebstrap/),
+    code: 'precondition.no-base-image',
+    message: expect.stringMatching(/300 s[\s\S]*PAWS_BASE_IMAGE[\s\S]*sudo mmdebstrap/),
   });
 });

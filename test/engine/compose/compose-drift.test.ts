@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Compose } from '../../../source/engine/compose/compose.ts';
 import { affectsOtherContainers, wouldRecreate } from '../../../source/engine/compose/compose-drift.ts';
+import { errorWith } from '../error-with.ts';
 
 /** A fake Compose that prints dry-run lines in the format of Compose 2.26. */
 const composePrinting =
@@ -26,5 +27,7 @@ test('detects when recreating a container would also start its dependencies', as
 
 test('throws if Compose does not support --dry-run', async () => {
   const old: Compose = async () => ({ exitCode: 1, stdout: '', stderr: 'unknown flag: --dry-run' });
-  await expect(wouldRecreate(old, ['a'])).rejects.toThrow("Compose can't tell: unknown flag: --dry-run");
+  await expect(wouldRecreate(old, ['a'])).rejects.toThrow(
+    errorWith('rejected.command-failed', 'unknown flag: --dry-run'),
+  );
 });

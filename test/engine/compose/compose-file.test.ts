@@ -9,6 +9,7 @@ import {
 } from '../../../source/engine/compose/compose-file.ts';
 import { requireProfile, rosterOf } from '../../../source/engine/compose/compose-roster.ts';
 import { interpolate } from '../../../source/engine/compose/compose-variables.ts';
+import { errorWith } from '../error-with.ts';
 
 function read(text: string, variables: Record<string, string> = {}): ComposeFile {
   const file = parseComposeFile(text, variables);
@@ -140,7 +141,9 @@ test('all services are expected if there are no profiles, and only existing ones
 
 test('an unknown profile is rejected with the list of allowed ones', () => {
   expect(() => requireProfile(shipped, 'huge')).toThrow(
-    'unknown profile "huge"; allowed are minimal, backend, full, proxy',
+    errorWith('usage.unknown-profile', /"huge".*minimal, backend, full, proxy/),
   );
-  expect(() => requireProfile(read('services: { a: {} }'), 'full')).toThrow('the compose file has no profiles');
+  expect(() => requireProfile(read('services: { a: {} }'), 'full')).toThrow(
+    errorWith('usage.unknown-profile', 'no profiles'),
+  );
 });

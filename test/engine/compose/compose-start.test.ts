@@ -4,30 +4,30 @@ import { startContainers } from '../../../source/engine/compose/compose-start.ts
 
 /** A fake Compose that fails with each of these errors in turn and then succeeds. */
 function composeWith(...errors: string[]) {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const compose: Compose = async (argv) => {
-    asked.push(argv.join(' '));
+    requests.push(argv.join(' '));
     const stderr = errors.shift();
     return stderr === undefined
       ? { exitCode: 0, stdout: '', stderr: '' }
       : { exitCode: 1, stdout: '', stderr: `Error response from daemon: ${stderr}` };
   };
-  return { asked, compose };
+  return { requests, compose };
 }
 
 test('the start is retried if a container that was just killed still holds the address', async () => {
-  const { asked, compose } = composeWith('Address already in use');
+  const { requests, compose } = composeWith('Address already in use');
   await startContainers(compose, ['up'], { project: 'paws' });
-  expect(asked).toEqual(['up', 'up']);
+  expect(requests).toEqual(['up', 'up']);
 });
 
 test('a permanent error is thrown without a retry', async () => {
-  const { asked, compose } = composeWith('no such image');
+  const { requests, compose } = composeWith('no such image');
   await expect(startContainers(compose, ['up'], { project: 'paws' })).rejects.toMatchObject({
-    kind: 'rejected',
+    code: 'rejected.command-failed',
     message: expect.stringContaining('no such image'),
   });
-  expect(asked).toEqual(['up']);
+  expect(requests).toEqual(['up']);
 });
 
 test('aborting the signal ends the wait for a retry', async () => {

@@ -12,6 +12,7 @@ import {
 import { composeDir } from '../../../source/engine/compose/compose-dir.ts';
 import { composeFilesFromLabels } from '../../../source/engine/compose/compose-files.ts';
 import type { RunSubprocess, SubprocessOptions } from '../../../source/engine/run.ts';
+import { errorWith } from '../error-with.ts';
 
 let folder: string;
 beforeEach(() => {
@@ -41,7 +42,7 @@ test('the shipped folder is found from the source and from the bundle', () => {
   const shipped = join(import.meta.dirname, '..', '..', '..', 'compose');
   expect(composeDir()).toBe(shipped);
   expect(composeDir(join(shipped, '..', 'dist', 'chunks'))).toBe(shipped);
-  expect(() => composeDir('/nowhere/at/all')).toThrow('install paws-top again');
+  expect(() => composeDir('/nowhere/at/all')).toThrow(errorWith('internal', 'compose/'));
 });
 
 test('the shipped project is named by the flag, then the environment, then .env, and defaults to paws', async () => {
@@ -74,14 +75,16 @@ test('a compose file may use UTF-16 and CR line endings, but Latin-1 is rejected
   writeFileSync(saved, `\uFEFF${text}`, 'utf16le');
   expect(await open({ composeFile: saved })).toMatchObject({ name: 'gre', file: { services: [{ image: 'redis' }] } });
   writeFileSync(saved, text, 'latin1');
-  await expect(open({ composeFile: saved })).rejects.toThrow('compose.yaml is not in UTF-8, which line 1 shows');
+  await expect(open({ composeFile: saved })).rejects.toThrow(
+    errorWith('usage.invalid-encoding', 'compose.yaml, line 1'),
+  );
 });
 
 test('a missing or invalid compose file is a usage error', async () => {
   put('compose/compose.yaml', stack);
-  await expect(open({ composeFile: join(folder, 'no.yaml') })).rejects.toMatchObject({ kind: 'usage' });
+  await expect(open({ composeFile: join(folder, 'no.yaml') })).rejects.toThrow(errorWith('usage.unreadable-file'));
   const text = put('text.yaml', 'just text');
-  await expect(open({ composeFile: text })).rejects.toThrow('is not a compose file');
+  await expect(open({ composeFile: text })).rejects.toThrow(errorWith('usage.invalid-compose-file', text));
 });
 
 /** A fake program that records its calls. */
@@ -160,7 +163,7 @@ test('a file with includes is resolved by Compose, and the error explains if Com
   expect(commands.at(-1)).toBe(`docker compose ${files} --profile * config --format json`);
   const none: RunSubprocess = async () => ({ exitCode: 127, stdout: '', stderr: '' });
   await expect(openComposeProject({ project: null, composeFile: path, env: {}, run: none })).rejects.toThrow(
-    `only Compose can read ${path}, and there is no Compose v2 here`,
+    errorWith('precondition.no-compose', path),
   );
 });
 
@@ -176,14 +179,14 @@ test('without secrets, required variables get placeholders so that `down` works,
 });
 
 test.each([
-  ['the plugin of the CLI', { 'docker compose': '2.26.1-4' }, { command: ['docker', 'compose'], version: '2.26.1-4' }],
-  ['a program of its own', { 'docker-compose': 'v2.39.0' }, { command: ['docker-compose'], version: '2.39.0' }],
+  ['the CLI plugin', { 'docker compose': '2.26.1-4' }, { command: ['docker', 'compose'], version: '2.26.1-4' }],
+  ['the standalone program', { 'docker-compose': 'v2.39.0' }, { command: ['docker-compose'], version: '2.39.0' }],
   [
-    'the plugin’s file where the CLI does not know it',
+    'a plugin that the CLI does not find',
     { 'docker-compose': '1.29.2', '/usr/libexec/docker/cli-plugins/docker-compose': '2.26.1' },
     { command: ['/usr/libexec/docker/cli-plugins/docker-compose'], version: '2.26.1' },
   ],
-  ['none, when there is only the old one', { 'docker-compose': '1.29.2' }, null],
+  ['nothing if only Compose v1 is installed', { 'docker-compose': '1.29.2' }, null],
 ])('Compose detection finds %s', async (_, present: Record<string, string>, expected) => {
   const run: RunSubprocess = async (argv) => {
     const stdout = present[argv.slice(0, -2).join(' ')];
@@ -201,5 +204,5 @@ test('Compose progress lines are summarized', () => {
 test('the error of a failed command includes its last twenty lines', () => {
   const stderr = Array.from({ length: 30 }, (_, index) => `line ${index}`).join('\n');
   const failing = () => requireSuccess({ exitCode: 1, stdout: '', stderr }, 'starting');
-  expect(failing).toThrow(/^starting failed: line 10\n[\s\S]*line 29$/);
+  expect(failing).toThrow(errorWith('rejected.command-failed', /^starting[^\n]*: line 10\n[\s\S]*line 29$/));
 });

@@ -12,6 +12,7 @@ import {
 import { listenerOn, listeningInodes } from '../../../source/engine/compose/preflight-listener.ts';
 import { cidrsOverlap, parseNetworks, parseRoutes } from '../../../source/engine/compose/preflight-network.ts';
 import { containerWith } from '../containers.ts';
+import { errorWith } from '../error-with.ts';
 
 function project(text: string): ComposeProject {
   const file = parseComposeFile(text, { PORT: '0' });
@@ -44,7 +45,7 @@ async function listening(): Promise<{ port: number; close: () => Promise<void> }
   const server = createServer().listen(0, '127.0.0.1');
   await new Promise((resolve) => server.once('listening', resolve));
   const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('a TCP server has a port');
+  if (address === null || typeof address === 'string') throw new Error('the TCP server has no port');
   return { port: address.port, close: () => new Promise((resolve) => server.close(() => resolve())) };
 }
 
@@ -58,9 +59,9 @@ test('a port conflict names the process that holds the port and the variable tha
   const [finding, ...others] = await preflight(facts(onPort(port)));
   await close();
   expect(others).toEqual([]);
-  expect(finding).toMatchObject({ id: 'port' });
+  expect(finding).toMatchObject({ id: 'port', code: 'precondition.port-in-use' });
   expect(finding?.message).toMatch(
-    new RegExp(`^port ${port} \\(redis1\\) is taken by .* \\(pid ${process.pid}\\); set PAWS_REDIS1_PORT=\\d+ `),
+    new RegExp(`${port} \\(redis1\\).*\\(pid ${process.pid}\\).*PAWS_REDIS1_PORT=\\d+ `),
   );
 });
 
@@ -87,16 +88,14 @@ test('if Docker holds a port for an unlisted container, the advice is to restart
   process.title = title;
   await close();
   expect(finding).toMatchObject({ id: 'port', proxied: true });
-  expect(finding?.message).toMatch(
-    /is taken by docker-proxy \(pid \d+\) for a container that the engine does not list; restart the engine, or set PAWS_REDIS1_PORT=/,
-  );
+  expect(finding?.message).toMatch(/docker-proxy \(pid \d+\).*restart the engine.*PAWS_REDIS1_PORT=/);
 });
 
 test('a port published by another container is detected on a remote engine too', async () => {
   const ports = [{ port: 1, hostIp: '0.0.0.0', hostPort: 4711 }];
   const other = containerWith({ ports, container: { name: 'their-redis', project: 'theirs' } });
   const [finding] = await preflight(facts({ ...onPort(4711), containers: [other], local: false }));
-  expect(finding?.message).toContain('is taken by container their-redis');
+  expect(finding).toEqual(errorWith('precondition.port-in-use', 'container their-redis'));
 });
 
 test('a listening socket and its process are found through /proc', async () => {
@@ -125,8 +124,11 @@ test('a subnet conflict names the other network and suggests a free prefix', () 
   const [finding] = findSubnetConflicts({ project: withMemory, networks: [theirs] }, [
     { cidr: '172.31.5.0/24', device: 'eth0' },
   ]);
-  expect(finding?.message).toBe(
-    'the stack\'s network 172.28.0.0/16 overlaps the container network "theirs" (172.28.0.0/20); set PAWS_SUBNET_PREFIX to other numbers, for example PAWS_SUBNET_PREFIX=172.30',
+  expect(finding).toEqual(
+    errorWith(
+      'precondition.subnet-conflict',
+      /172\.28\.0\.0\/16.*"theirs" \(172\.28\.0\.0\/20\).*PAWS_SUBNET_PREFIX=172\.30$/,
+    ),
   );
 });
 
@@ -136,7 +138,7 @@ test("a local route conflicts with the subnet, but the project's own network and
     findSubnetConflicts({ project: withMemory, networks: [own] }, [{ cidr: '172.28.0.0/16', device }]);
   expect(clash('br-1')).toEqual([]);
   expect(clash('podman1')).toEqual([]);
-  expect(clash('tun0')[0]?.message).toContain("this machine's route over tun0");
+  expect(clash('tun0')).toEqual([errorWith('precondition.subnet-conflict', 'tun0')]);
 });
 
 test('networks are parsed from Docker and Podman output', () => {
@@ -166,12 +168,10 @@ docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0
 
 test('a memory shortage reports the amount needed and a profile that fits', () => {
   const [finding] = checkFreeMemory(facts({ availableBytes: 200 * 1024 ** 2 }));
-  expect(finding?.message).toBe(
-    'the profile "full" needs about 300 MB of memory and 200 MB can be had; minimal needs 100 MB: paws-top up minimal',
-  );
-  expect(checkFreeMemory(facts({ availableBytes: 50 * 1024 ** 2 }))[0]?.message).toContain(
-    'free some memory (minimal needs 100 MB)',
-  );
+  expect(finding).toEqual(errorWith('precondition.low-memory', /"full".*300 MB.*200 MB.*100 MB.*paws-top up minimal$/));
+  expect(checkFreeMemory(facts({ availableBytes: 50 * 1024 ** 2 }))).toEqual([
+    errorWith('precondition.low-memory', /50 MB.*minimal.*100 MB\)$/),
+  ]);
   expect(checkFreeMemory(facts({ availableBytes: 300 * 1024 ** 2 }))).toEqual([]);
 });
 
@@ -183,7 +183,9 @@ test('running services need no additional memory', () => {
 test('building needs more disk than starting', () => {
   const free = 1024 ** 3;
   const dataFolder = '/var/lib/docker';
-  expect(checkFreeDisk(free, { willBuild: true, dataFolder })[0]?.message).toContain(`${dataFolder} has 1024 MB free`);
+  expect(checkFreeDisk(free, { willBuild: true, dataFolder })).toEqual([
+    errorWith('precondition.low-disk', /^\/var\/lib\/docker .*1024 MB/),
+  ]);
   expect(checkFreeDisk(free, { willBuild: false, dataFolder })).toEqual([]);
   expect(checkFreeDisk(null, { willBuild: true, dataFolder })).toEqual([]);
 });

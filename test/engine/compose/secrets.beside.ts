@@ -18,7 +18,7 @@ test('Compose reads passwords with special characters back unchanged', async () 
   const services = oddPasswords.map((_, at) => `  s${at}: { image: x, environment: { KEY: "\${P${at}:?up}" } }`);
   const text = `services:\n${services.join('\n')}\n`;
   const file = parseComposeFile(text, {});
-  if (file === null) throw new Error('the test’s own compose file is none');
+  if (file === null) throw new Error('the test’s compose file is invalid');
   const engine = { address: 'unix:///run/docker.sock', local: true, machine: { name: 'desk' } };
   await ensureSecrets({ file, project: 'odd', env, engine, given: {}, containers, volumes: async () => [] });
 

@@ -18,7 +18,7 @@ services:
 `,
   {},
 );
-if (file === null) throw new Error('the test’s own compose file is none');
+if (file === null) throw new Error('the test’s compose file is invalid');
 const both = ['PAWS_CACHE_PASSWORD', 'PAWS_DB_PASSWORD'];
 
 let home: string;
@@ -76,7 +76,7 @@ test('a lost secrets file is recovered from the containers, preferring running o
 test('if the secrets are lost but volumes remain, it fails before writing anything', async () => {
   const lost = ensure({ containers: [cache], volumes: ['paws_db', 'a', 'b', 'c'] });
   await expect(lost).rejects.toMatchObject({
-    kind: 'precondition',
+    code: 'precondition.lost-passwords',
     message: expect.stringMatching(/paws_db, a, b and 1 more.*paws-top down --volumes/),
   });
   await expect(lost).rejects.not.toThrow('cache-secret');
@@ -125,7 +125,7 @@ test.each(["it's $5", 'ends with \\'])(
   'the password %j is rejected because it cannot be quoted in an env file',
   async (password) => {
     const refused = ensure({ containers: [db('running', password), cache] });
-    await expect(refused).rejects.toMatchObject({ kind: 'precondition' });
+    await expect(refused).rejects.toMatchObject({ code: 'precondition.unquotable-password' });
     await expect(refused).rejects.not.toThrow(password);
   },
 );

@@ -47,7 +47,7 @@ test('logs come from all hosts or from one, and Compose commands accept only one
   expect(await sources('db@b')).toEqual(['db@b']);
   expect(await run('down', '--host', 'ssh://a', '--host', 'ssh://b')).toMatchObject({
     code: 64,
-    stderr: expect.stringContaining('one host'),
+    stderr: expect.stringContaining('one --host'),
   });
 });
 
@@ -63,16 +63,16 @@ test(
       await killPawsTop();
       await terminal.close();
     });
-    await terminal.waitFor(/● OK[^$]*may lose any one host[^$]*HOST/, 90_000);
+    await terminal.waitFor(/● OK[^$]*can lose any one host[^$]*HOST/, 90_000);
     b.wire.set('reset');
-    await terminal.waitFor(/host b does not answer[^$]*etcd@b +running +as of/, 60_000);
+    await terminal.waitFor(/host b (did not answer|has not answered)[^$]*etcd@b +running +as of/, 60_000);
     await b.run('docker', 'pause', 'shop-sentinel-1');
     b.wire.set('up');
     await terminal.waitFor(/sentinel@b is paused/, 60_000);
     await b.run('docker', 'unpause', 'shop-sentinel-1');
     await terminal.waitFor(/● OK/, 120_000);
     await c.run('docker', 'stop', 'shop-etcd-1');
-    await terminal.waitFor(/etcd@c is stopped[^$]*may lose host c/, 60_000);
+    await terminal.waitFor(/etcd@c is stopped[^$]*can lose host c/, 60_000);
     await c.run('docker', 'start', 'shop-etcd-1');
     for (const key of ['/', 'redis@c', 'Enter']) terminal.press(key);
     await terminal.waitFor((screen) => !/db@a +running/.test(screen), 30_000);
@@ -91,7 +91,9 @@ test(
     onTestFinished(() => site.servers.c.wire.set('up'));
     const { verdict, containers } = await report();
     expect(containers).toHaveLength(8);
-    expect(verdict.reasons.map(({ text }) => text).join('\n')).toContain('host c has not answered');
+    expect(verdict.reasons).toContainEqual(
+      expect.objectContaining({ code: 'engine.host-unreachable', text: expect.stringContaining('host c ') }),
+    );
   },
 );
 

@@ -45,7 +45,7 @@ function opened(args: readonly string[]): PtyTerminal {
   return terminal;
 }
 
-const healthyScreen = /● OK .*13 containers/;
+const healthyScreen = /● OK[^$]*13 (containers|running)/;
 const sshFolders = async (): Promise<string> => desk.sh(`pgrep -ax ssh | grep -o '/[^ ]*paws-ssh-[^/]*' || true`);
 
 test(
@@ -61,17 +61,17 @@ test(
 );
 
 test.each([
-  ['ssh://new', 'its host key is unknown; run "ssh new" once'],
-  ['ssh://ann@locked:22', '"ssh -l ann -p 22 locked" is not let in; a key with a passphrase needs "ssh-add"'],
-  ['ssh://far-direct:23', 'Connection refused'],
-  ['ssh://far/run/nothing.sock', 'no engine runs'],
+  ['ssh://new', /host key.*"ssh new"/],
+  ['ssh://ann@locked:22', /permission denied.*"ssh -l ann -p 22 locked".*"ssh-add"/],
+  ['ssh://far-direct:23', /Connection refused/],
+  ['ssh://far/run/nothing.sock', /no engine/],
 ])('without a terminal, %s fails with a clear message, from both --host and DOCKER_HOST', async (host, message) => {
   for (const [args, env] of [
     [['--host', host], {}],
     [[], { DOCKER_HOST: host }],
   ] as const) {
     const { code, stdout } = await desk.cli(['status', '--json', ...args], { env });
-    expect([code, (JSON.parse(stdout) as Report).engine.error]).toEqual([3, expect.stringContaining(message)]);
+    expect([code, (JSON.parse(stdout) as Report).engine.error]).toEqual([3, expect.stringMatching(message)]);
   }
 });
 
@@ -113,11 +113,12 @@ test.each(['silent', 'reset', 'killed'] as const)(
     const folder = await sshFolders();
     const down = new Set<string>();
     terminal.onDrawn(() => {
-      for (const line of terminal.screen().match(/.*(DOWN|→ down|no write is ack).*/g) ?? []) down.add(line);
+      for (const line of terminal.screen().match(/.*(DOWN|→ down|not acknowledged).*/g) ?? []) down.add(line);
     });
     if (how === 'killed') await remote.sh('pkill -9 -u ann sshd');
     else remote.wire.set(how);
-    await terminal.waitFor(how === 'killed' ? /engine lost/ : /engine lost \d+ s ago[^$]*as of ([5-9]|\d\d) s/, 60_000);
+    const lost = how === 'killed' ? /lost the engine/ : /lost the engine connection \d+ s ago[^$]*as of ([5-9]|\d\d) s/;
+    await terminal.waitFor(lost, 60_000);
     remote.wire.set('up');
     await terminal.waitFor(healthyScreen, 90_000);
     expect([...down]).toEqual([]);
@@ -152,9 +153,9 @@ test(
       expect(etcd?.members.filter(({ leader }) => leader)).toHaveLength(1);
     }
     const terminal = opened(['drill', 'redis-master-kill', '--yes', ...forwarded]);
-    await terminal.waitFor(/Type far to do it/, 90_000);
+    await terminal.waitFor(/Type far to confirm/, 90_000);
     terminal.press('Enter');
-    await terminal.waitFor(/that is not far: nothing was done/, 30_000);
+    await terminal.waitFor(/did not match "far"/, 30_000);
   },
 );
 

@@ -15,6 +15,7 @@ import { type Machine, readMachine, withSystemPath } from '../../../source/engin
 import { planInstall } from '../../../source/engine/setup/setup-plan.ts';
 import type { Engine } from '../../../source/engine/types.ts';
 import { expectWithinMs } from '../../helpers/within.ts';
+import { errorWith } from '../error-with.ts';
 
 const sources = `Types: deb
 URIs: http://mirror.example/debian
@@ -116,7 +117,7 @@ test('an existing trixie source is reused', () => {
 
 test.each([
   ['Debian 11, whose C library is too old', { ...bookworm, os: os('debian', '11', 'bullseye') }],
-  ['Debian 12 without a source to go by', { ...bookworm, aptSources: [] }],
+  ['Debian 12 without an apt source', { ...bookworm, aptSources: [] }],
   ['Fedora', { ...bookworm, os: os('fedora', '42', ''), has: { ...bookworm.has, apt: false } }],
   ['macOS', { ...bookworm, platform: 'darwin' as const }],
 ])('no plan is made for %s', (_, machine) => {
@@ -144,7 +145,7 @@ test('the mirror is taken from the main archive, not from security updates', () 
 
 test.each([
   [
-    'a Debian user who may not install',
+    'a non-root user on Debian',
     { ...bookworm, root: false, systemd: true },
     ['sudo apt-get install', 'sudo systemctl enable --now docker', 'usermod'],
   ],
@@ -245,29 +246,32 @@ test('the restart times out if dockerd does not exit', async () => {
     `trap '' TERM; echo "Removing stale endpoint x"; echo $$ > ${started}; while :; do sleep 0.1; done`,
   );
   const answers = async () => existsSync(started);
-  await expect(startDaemon({ ...options, answers, deadlineMs: 1_000 })).rejects.toThrow(/has not ended within 1 s/);
+  await expect(startDaemon({ ...options, answers, deadlineMs: 1_000 })).rejects.toThrow(
+    errorWith('no-engine.start-failed', /exit.* 1 s/),
+  );
   process.kill(Number(readFileSync(started, 'utf8')), 'SIGKILL');
 });
 
 test('if dockerd exits immediately, the error includes its last log lines', async () => {
   const options = daemon('echo "no space left on device" >&2; exit 1');
   const failure = await startDaemon({ ...options, answers: async () => false }).catch((error: unknown) => error);
-  expect(failure).toMatchObject({ kind: 'no-engine' });
-  expect(String(failure)).toMatch(/dockerd did not start.*\n.*no space left on device/);
+  expect(failure).toEqual(errorWith('no-engine.start-failed', /not start.*\n.*no space left on device/));
 });
 
 test('waiting for a dockerd that never responds times out', async () => {
   put('proc/77/stat', '77 (dockerd) S 1 77 77 0 -1\n');
   const printed: string[] = [];
   const options = { ...daemon('exit 0'), say: (line: string) => printed.push(line), deadlineMs: 50 };
-  await expect(startDaemon({ ...options, answers: async () => false })).rejects.toThrow(/has not answered/);
-  expect(printed).toEqual(['a dockerd is starting already; waiting for it']);
+  await expect(startDaemon({ ...options, answers: async () => false })).rejects.toThrow(
+    errorWith('no-engine.start-failed', /did not answer/),
+  );
+  expect(printed).toEqual([expect.stringContaining('already starting')]);
 });
 
-const candidate = { address: 'unix:///x.sock', source: 'usual place', certificates: null };
+const candidate = { address: 'unix:///x.sock', source: 'default', certificates: null };
 const engine = { clientEnvironment: () => clientEnvironment(candidate, null), close: () => {} } as Engine;
 const unanswered = async (): Promise<Engine> => {
-  throw new StackError('no-engine', 'no container engine answers');
+  throw new StackError('no-engine', 'connection refused');
 };
 /** Fake programs that all succeed. Compose is available only after an installation. */
 function programs(): { run: RunSubprocess; ran: string[] } {
@@ -306,10 +310,10 @@ test('on a machine without an engine, packages are installed, the daemon is star
 });
 
 test.each([
-  ['dpkg --configure -a', 'going on'],
-  ['apt-get update', 'going on'],
-  ['apt-get install', /`apt-get install .*failed:\nlocked$/],
-])('if `%s` fails, setup fails only if that was the installation itself', async (failing, expected) => {
+  ['dpkg --configure -a', false],
+  ['apt-get update', false],
+  ['apt-get install', true],
+])('if `%s` fails, setup fails only if that was the installation itself', async (failing, isFatal) => {
   const { run, ran } = programs();
   const printed: string[] = [];
   const setup = ensureEngine({
@@ -324,24 +328,24 @@ test.each([
     },
     connect: async () => (ran.some((line) => line.startsWith('apt-get install')) ? engine : unanswered()),
   });
-  if (expected instanceof RegExp) await expect(setup).rejects.toThrow(expected);
+  if (isFatal) await expect(setup).rejects.toThrow(errorWith('no-engine.setup-failed', /`apt-get install .*\nlocked$/));
   else expect((await setup).engine).toBe(engine);
-  expect(printed.filter((line) => line.includes('going on'))).toHaveLength(expected === 'going on' ? 1 : 0);
+  expect(printed.filter((line) => line.includes('locked'))).toHaveLength(isFatal ? 0 : 1);
 });
 
 test.each([
-  ['without leave to install', { install: false }, /sudo apt-get install/],
-  ['for another user than root', { machine: { ...trixie, root: false } }, /sudo apt-get install/],
-  ['for an engine that was named', { host: 'unix:///named.sock' }, /^no container engine answers$/],
-  ['for an engine named by DOCKER_HOST', { env: { DOCKER_HOST: 'tcp://far:2375' } }, /^no container engine answers$/],
-])('%s nothing is installed or started', async (_, change, message) => {
+  ['without --install', { install: false }, 'no-engine.setup-required', /sudo apt-get install/],
+  ['for a non-root user', { machine: { ...trixie, root: false } }, 'no-engine.setup-required', /sudo apt-get install/],
+  ['with --host', { host: 'unix:///named.sock' }, 'no-engine', /^connection refused$/],
+  ['with DOCKER_HOST', { env: { DOCKER_HOST: 'tcp://far:2375' } }, 'no-engine', /^connection refused$/],
+] as const)('%s, nothing is installed or started', async (_, change, code, message) => {
   const { run, ran } = programs();
   const start = async () => {
     ran.push('started');
   };
   const base = { host: null, env: { HOME: root }, say: () => {}, install: true, machine: trixie, run, start };
   const failure = await ensureEngine({ ...base, connect: unanswered, ...change }).catch((error: unknown) => error);
-  expect(failure).toMatchObject({ kind: 'no-engine', message: expect.stringMatching(message) });
+  expect(failure).toEqual(errorWith(code, message));
   expect(ran.filter((line) => !line.includes('version'))).toEqual([]);
 });
 

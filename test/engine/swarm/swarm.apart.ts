@@ -66,13 +66,13 @@ describe('the shipped stack on two nodes', { timeout: 400_000 }, () => {
   });
 
   test('a worker node reports that its view is incomplete', async () => {
-    expect(await reasons(b)).toContainEqual(expect.stringContaining('this node is a worker; name a manager'));
+    expect(await reasons(b)).toContainEqual(expect.stringMatching(/worker.*--host/));
   });
 
   test('Compose commands refuse a swarm stack, and volumes are not removed from only some nodes', async () => {
     await expect(sh(a, 'paws-top up')).rejects.toThrow('add --swarm');
     await expect(sh(a, 'paws-top down --volumes')).rejects.toThrow('add --swarm');
-    await expect(sh(a, 'paws-top down --swarm --volumes')).rejects.toThrow('there is data on b too');
+    await expect(sh(a, 'paws-top down --swarm --volumes')).rejects.toThrow('volumes on b');
   });
 
   test('a task killed on the other node is reported as killed, and its replacement as the same member', async () => {

@@ -4,6 +4,7 @@ import { connectEngine } from '../../../source/engine/connect.ts';
 import { slotChangeEvents } from '../../../source/engine/swarm/events.ts';
 import type { SwarmNode, Task } from '../../../source/engine/swarm/manager.ts';
 import { slotsOf } from '../../../source/engine/swarm/slots.ts';
+import { errorWith } from '../error-with.ts';
 import { httpEngine, standardEngineRoutes } from '../http-engine.ts';
 // Recorded from Docker 20.10 and shortened: a killed task and its replacement.
 import answers from './answers.json' with { type: 'json' };
@@ -63,7 +64,7 @@ test("a task's exit is reported, and then nothing until its replacement starts",
 test.each([
   ['no suitable node (1 node not available)', { Spec: { Availability: 'drain' } }, 'node a is drained'],
   ['no suitable node (1 node not available)', { Status: { State: 'down' } }, 'node a is down'],
-  ['No such image: cache', {}, 'Swarm cannot start a task: No such image: cache'],
+  ['No such image: cache', {}, 'No such image: cache'],
 ])('the reason why no replacement starts is reported: %s', (Err, change, text) => {
   const waiting = as(successor, { State: 'pending', Err, ContainerStatus: {} });
   expect(containers([killed, waiting], { ...node, ...change })[0]?.notice?.text).toContain(text);
@@ -86,15 +87,23 @@ test("a task's container is never restarted, and a replaced one is reported as g
 
 test('an action that cannot be performed or undone is refused with the reason', async () => {
   const remote = await connected([successor]);
-  await expect(remote.engine.control.kill(name)).rejects.toThrow('--host ssh://a');
+  await expect(remote.engine.control.kill(name)).rejects.toThrow(
+    errorWith('precondition.swarm-unsupported', '--host ssh://a'),
+  );
   const once = await connected(
     [{ ...successor, Spec: { ...successor.Spec, RestartPolicy: { Condition: 'none' } } }],
     [successor],
   );
-  await expect(once.engine.control.kill(name)).rejects.toThrow('Swarm would not replace');
-  await expect(once.engine.control.disconnect(name, 'paws_default')).rejects.toThrow('use a partition');
+  await expect(once.engine.control.kill(name)).rejects.toThrow(
+    errorWith('precondition.swarm-unsupported', /restart condition.*none/),
+  );
+  await expect(once.engine.control.disconnect(name, 'paws_default')).rejects.toThrow(
+    errorWith('precondition.swarm-unsupported', 'partition'),
+  );
   const abandoned = await connected([killed], [killed]);
-  await expect(abandoned.engine.control.start(name)).rejects.toThrow('docker service update --force paws_redis1');
+  await expect(abandoned.engine.control.start(name)).rejects.toThrow(
+    errorWith('precondition.swarm-not-restarting', 'docker service update --force paws_redis1'),
+  );
 });
 
 test('if no manager responds, tasks keep their last known state and get a notice', async () => {
