@@ -1,6 +1,6 @@
 import { basename, extname } from 'node:path';
 import type { App } from '../base/app.ts';
-import { StackError } from '../base/errors.ts';
+import { type ErrorCode, StackError } from '../base/errors.ts';
 import { suggest } from '../base/nearest.ts';
 import { type Path, parseUserDocument, quote } from '../engine/files/document.ts';
 import { validate } from '../engine/files/validate.ts';
@@ -39,7 +39,10 @@ export type Chain = { readonly name: string; readonly steps: readonly ChainStep[
 export type ChainStack = { readonly seen: StackState; readonly hasApps: boolean };
 
 /** `fail` takes a path relative to the step or fault being read. */
-type ParseContext = { readonly stack: ChainStack | undefined; fail(path: Path, problem: string): never };
+type ParseContext = {
+  readonly stack: ChainStack | undefined;
+  fail(path: Path, problem: string, code?: ErrorCode): never;
+};
 
 type BreakEntry = Extract<StepEntry, { break: unknown }>;
 
@@ -66,7 +69,7 @@ export function parseChain(text: string, path: string, stack?: ChainStack): Chai
 
 const childContext = ({ stack, fail }: ParseContext, ...parent: Path): ParseContext => ({
   stack,
-  fail: (path, problem) => fail([...parent, ...path], problem),
+  fail: (path, problem, code) => fail([...parent, ...path], problem, code),
 });
 
 function stepOf(entry: StepEntry, chain: string, number: number, context: ParseContext): ChainStep {
@@ -88,7 +91,8 @@ function stepOf(entry: StepEntry, chain: string, number: number, context: ParseC
 function idOf(typed: string, { fail }: ParseContext): string {
   const [name = '', ...member] = typed.split(':');
   const known = drillCatalogue.map(({ id }) => id);
-  if (!known.includes(name.toLowerCase())) fail(['drill'], `unknown drill ${quote(name)}${suggest(name, known)}`);
+  if (!known.includes(name.toLowerCase()))
+    fail(['drill'], `unknown drill ${quote(name)}${suggest(name, known)}`, 'usage.unknown-drill');
   return [name.toLowerCase(), ...member].join(':');
 }
 
@@ -99,7 +103,7 @@ function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainS
   try {
     drill = typeof step === 'string' ? findDrill(step, seen) : step;
   } catch (error) {
-    if (error instanceof StackError) fail(['drill'], error.message);
+    if (error instanceof StackError) fail(['drill'], error.message, error.code);
     throw error;
   }
   const measured = Object.keys(adaptDrillToStack(drill, seen, emptyDrillFacts).expects);
@@ -108,10 +112,11 @@ function checkLimits(step: string | Drill, limits: LimitsBySystem, stack: ChainS
       membersOf(seen.snapshot, system).length === 0
         ? `the stack has no ${system}`
         : `${drill.id} measures only ${Object.keys(drill.expects).join(', ')}`;
-    fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`);
+    fail(['expect', system], `"expect" has limits for ${system}, but ${reason}`, 'usage.limit-not-measured');
   }
   if (limits.app !== undefined && !hasApps) {
-    fail(['expect', 'app'], '"expect" has limits for app, but no application is configured; add "app:" or use --app');
+    const problem = '"expect" has limits for app, but no application is configured; add "app:" or use --app';
+    fail(['expect', 'app'], problem, 'usage.limit-not-measured');
   }
 }
 
@@ -164,14 +169,15 @@ function breakOf(entry: FaultEntry, context: ParseContext): FaultInjection {
   const hint = allowed.length === 0 ? '' : ` (valid: ${allowed.join(', ')})`;
   for (const key of Object.values(optionsByFault).flatMap((keys) => keys ?? [])) {
     if (entry[key] === undefined || allowed.includes(key)) continue;
-    context.fail([key], `"${key}" is not an option of the ${entry.fault} fault${hint}`);
+    context.fail([key], `"${key}" is not an option of the ${entry.fault} fault${hint}`, 'usage.unknown-key');
   }
   const target = targetOf(entry.target, context);
   return { fault: faultOf(entry, context), target, ...(entry.after ? { afterMs: entry.after } : {}) };
 }
 
 function faultOf(entry: FaultEntry, { fail }: ParseContext): Fault {
-  const required = (key: 'delay' | 'percent' | 'kbit'): number => entry[key] ?? fail([], `"${key}" is missing`);
+  const required = (key: 'delay' | 'percent' | 'kbit'): number =>
+    entry[key] ?? fail([], `"${key}" is missing`, 'usage.missing-key');
   const { fault: kind } = entry;
   switch (kind) {
     case 'partition':
@@ -192,11 +198,12 @@ function targetOf(target: string, { stack, fail }: ParseContext): TargetSelector
   const role = roleSelectors().find((selector) => selector === target.toLowerCase());
   if (role !== undefined) return role;
   if (systemNames.some((system) => new RegExp(`^${system}\\.[a-z_-]+$`, 'i').test(target))) {
-    fail(['target'], `unknown role ${quote(target)}${suggest(target, roleSelectors())}`);
+    fail(['target'], `unknown role ${quote(target)}${suggest(target, roleSelectors())}`, 'usage.unknown-role');
   }
   if (stack !== undefined && systemOf(target, stack.seen) === null) {
     const members = systemNames.flatMap((system) => membersOf(stack.seen.snapshot, system).map(({ name }) => name));
-    fail(['target'], `unknown member ${quote(target)}${suggest(target, [...members, ...roleSelectors()])}`);
+    const hint = suggest(target, [...members, ...roleSelectors()]);
+    fail(['target'], `unknown member ${quote(target)}${hint}`, 'usage.unknown-member');
   }
   return { member: target };
 }

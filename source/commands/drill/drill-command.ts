@@ -61,7 +61,7 @@ export async function drillCommand(options: CommandDependencies): Promise<number
   } catch (error) {
     if (signal.aborted) return 130; // no fault has been injected yet
     if (!(error instanceof StackError) || error.kind !== 'precondition') throw error;
-    process.stderr.write(`paws-top: ${error.message}\n`);
+    await options.printError(error);
     return drillExit['not-run'];
   } finally {
     signal.removeEventListener('abort', startHealTimeout);

@@ -68,9 +68,9 @@ function headLines(report: DrillReport, opts: TextOptions): string[] {
 }
 
 function appLines(apps: NonNullable<DrillReport['apps']>, opts: TextOptions): string[] {
-  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'BACK AFTER', 'AFTER DB'].map((one) => rightCell(one));
+  const titles = ['REQUESTS', 'FAILED', 'SLOWEST', 'DOWNTIME', 'RECOVERED', 'APP DELAY'].map((one) => rightCell(one));
   const rows = apps.map((one) => [
-    cell(format.clip(one.app, Math.max(20, opts.width - 60))),
+    cell(format.clip(one.app, Math.max(19, opts.width - 61))),
     rightCell(format.count(one.requests)),
     rightCell(format.count(one.failed)),
     rightCell(formatDrillDuration(one.slowestMs)),

@@ -74,7 +74,7 @@ table { border-collapse: collapse; width: 100%; font-variant-numeric: tabular-nu
 th, td { padding: 4px 14px 4px 0; text-align: left; vertical-align: baseline; font-weight: 400; border-bottom: 1px solid var(--fine); }
 th:last-child, td:last-child { padding-right: 0; }
 thead th { color: var(--soft); font-size: 12.5px; border-bottom-color: var(--rule); }
-.n { text-align: right; white-space: nowrap; }
+.n { text-align: right; white-space: nowrap; } thead .n { white-space: normal; }
 .times td:nth-child(3), .times th:nth-child(3) { padding-left: 14px; }
 tr.odd th, tr.odd td.n { color: var(--failed-ink); font-weight: 650; }
 .read tr:first-child > * { border-top: 1px solid var(--rule); }
