@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { StackError } from '../../source/base/errors.ts';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
 import { drillsFor, findDrill } from '../../source/drills/choose.ts';
 import * as h from '../helpers/snapshots.ts';
@@ -83,12 +82,12 @@ describe('finding a drill by name', () => {
   });
 
   test.each([
-    ['patroni-leader-klil', /no drill is called "patroni-leader-klil"; there are patroni-leader-kill, /],
-    ['slow-network:redis9', /no member is called "redis9"; there are etcd1, /],
-    ['cascade:redis1', /"cascade" chooses its target by role; a member can be named for slow-network, network-loss, /],
-  ])('%s is rejected with the list of valid names', (name, message) => {
+    ['patroni-leader-klil', 'usage.unknown-drill', /"patroni-leader-klil".* patroni-leader-kill, /],
+    ['slow-network:redis9', 'usage.unknown-member', /"redis9".* etcd1, /],
+    ['cascade:redis1', 'usage.fixed-target', /"cascade".* slow-network, network-loss, /],
+  ])('%s is rejected with the list of valid names', (name, code, message) => {
     const find = () => findDrill(name, stackStateWith());
-    expect(find).toThrow(StackError);
+    expect(find).toThrow(expect.objectContaining({ code }));
     expect(find).toThrow(message);
   });
 });

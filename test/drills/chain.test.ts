@@ -11,16 +11,20 @@ import { facts, stackStateWith } from './seen.ts';
 const file = (name: string) =>
   readFileSync(join(import.meta.dirname, '..', 'fixtures', 'chains', `${name}.yaml`), 'utf8');
 
-/** Returns the error message with which a drill file is rejected. */
-function rejectionMessage(text: string, stack?: ChainStack): string {
+/** Returns the error with which a drill file is rejected. */
+function rejectionOf(text: string, stack?: ChainStack): Pick<StackError, 'code' | 'message'> {
   try {
     parseChain(text, 'x', stack);
   } catch (error) {
-    if (error instanceof StackError && error.kind === 'usage') return error.message;
+    if (error instanceof StackError) return { code: error.code, message: error.message };
     throw error;
   }
-  throw new Error('it was accepted');
+  throw new Error('the file was accepted');
 }
+const errorAt = (line: number, code: string, values: RegExp) => ({
+  code: `usage.${code}`,
+  message: expect.stringMatching(new RegExp(`^x, line ${line}: .*${values.source}`)),
+});
 const step = (...lines: string[]) => `name: x\nsteps:\n  - ${lines.join('\n    ')}\n`;
 
 describe('a valid drill file', () => {
@@ -113,50 +117,52 @@ test('parsing tolerates capitals, no-break spaces and CR line endings', () => {
 
 describe('an invalid file is rejected with its name, the line and the problem', () => {
   test.each([
-    ['unknown-drill', /^x, line 4: .*"patroni-leader-klil".*did you mean "patroni-leader-kill"/],
-    ['no-unit', /^x, line 4: "wait" must be a duration/],
-    ['no-yaml', /^x, line 5: invalid YAML .* \{ is not closed/],
-    ['nothing-broken', /^x, line 1: .*a drill or a break/],
-  ])('%s.yaml', (name, message) => {
-    expect(rejectionMessage(file(name))).toMatch(message);
+    ['unknown-drill', 4, 'unknown-drill', /"patroni-leader-klil".*"patroni-leader-kill"/],
+    ['no-unit', 4, 'invalid-value', /"wait".*duration/],
+    ['no-yaml', 5, 'invalid-yaml', /\{/],
+    ['nothing-broken', 1, 'invalid-value', /drill.*break/],
+  ])('%s.yaml', (name, line, code, values) => {
+    expect(rejectionOf(file(name))).toEqual(errorAt(line, code, values));
   });
 
   const kill = (...lines: string[]) => step('break: kill', 'target: redis.master', ...lines);
+  const loss = (option: string) => step('break: loss', 'target: redis.master', option);
+  const listed = '  - { fault: kill, target: redis.master }';
   test.each([
-    ['', 1, /keys name, app, steps/],
-    ['name: x', 1, /"steps" is missing/],
-    ['name: x\nsteps: []', 2, /"steps" must have at least one/],
-    ['name: x\nstages: []', 2, /"stages".*did you mean "steps"/],
-    ['name: x\nname: y', 2, /duplicate key "name"/],
-    [`steps:\n${'  - wait: 1s\n'.repeat(201)}`, 1, /at most 200/],
-    [`${step('drill: cascade')}app:\n  - url: http://a\n    stauts: 200`, 6, /"stauts".*did you mean "status"/],
-    [`${step('drill: cascade')}app:\n  url: http://a\n  status: fine`, 6, /status/],
-    [step('drlil: cascade'), 3, /"drlil".*did you mean "drill"/],
-    [step('cascade'), 3, /must be a mapping/],
-    [step('wait: 5s', 'drill: cascade'), 3, /exactly one of/],
-    [step('wait: 2h'), 3, /"wait" must be a duration/],
-    [step('wait: 61m'), 3, /at most 60m/],
-    [step('until: redis.writeable'), 3, /did you mean "redis.writable"/],
-    [step('until: ok', 'hold: 5s'), 4, /"hold" \(valid: until, within\)/],
-    [step('break: kill'), 3, /"target" is missing/],
-    [step('break: kil', 'target: redis.master'), 3, /"kil".*did you mean "kill"/],
-    [step('break: kill', 'tagret: redis.master'), 4, /"tagret".*did you mean "target"/],
-    [step('break: kill', 'target: redis.mastre'), 4, /"redis.mastre".*did you mean "redis.master"/],
-    [kill('percent: 5'), 5, /kill takes no "percent"/],
-    [kill('hold: long'), 5, /recovered, none or a duration/],
-    [kill('beyond-tolerance: maybe'), 5, /true or false/],
-    [kill('beyond_tolerance: true'), 5, /did you mean "beyond-tolerance"/],
-    [step('break: loss', 'target: redis.master', 'percent: 150'), 5, /from 1 to 100/],
-    [step('break: loss', 'target: redis.master', 'kbit: 8'), 5, /no "kbit"; it takes percent/],
-    [step('break: delay', 'target: redis.master'), 3, /"delay" is missing/],
-    [step('break: partition', 'target: redis.master', 'from: [mars]'), 5, /"mars" \(valid: etcd, patroni/],
-    [step('drill: cascade', 'expect: { mysql: {} }'), 4, /"mysql" \(valid: patroni, .*, app\)/],
-    [step('drill: cascade', 'expect:', '  redis:', '    outtage: 1s'), 6, /did you mean "outage"/],
-    [step('drill: cascade', 'expect: { redis: { lost: few } }'), 4, /"expect.redis.lost" must be a number/],
-    [step('break:', '  - { fault: kill, target: redis.master }', 'target: redis.master'), 5, /unknown key "target"/],
-    [step('break:', '  - { fault: kill, target: redis.master }', '  - { fault: rate, target: a }'), 5, /"kbit"/],
-  ])('case %#: line $1, $2', (text, line, problem) => {
-    expect(rejectionMessage(text)).toMatch(new RegExp(`^x, line ${line}: .*${problem.source}`));
+    ['', 1, 'invalid-value', /name, app, steps/],
+    ['name: x', 1, 'missing-key', /"steps"/],
+    ['name: x\nsteps: []', 2, 'invalid-value', /"steps".*at least one/],
+    ['name: x\nstages: []', 2, 'unknown-key', /"stages".*"steps"/],
+    ['name: x\nname: y', 2, 'duplicate-key', /"name"/],
+    [`steps:\n${'  - wait: 1s\n'.repeat(201)}`, 1, 'invalid-value', /200/],
+    [`${step('drill: cascade')}app:\n  - url: http://a\n    stauts: 200`, 6, 'unknown-key', /"stauts".*"status"/],
+    [`${step('drill: cascade')}app:\n  url: http://a\n  status: fine`, 6, 'invalid-value', /status/],
+    [step('drlil: cascade'), 3, 'unknown-key', /"drlil".*"drill"/],
+    [step('cascade'), 3, 'invalid-value', /mapping/],
+    [step('wait: 5s', 'drill: cascade'), 3, 'invalid-value', /drill, break, wait, until/],
+    [step('wait: 2h'), 3, 'invalid-value', /"wait".*duration/],
+    [step('wait: 61m'), 3, 'invalid-value', /60m/],
+    [step('until: redis.writeable'), 3, 'invalid-value', /"redis.writable"/],
+    [step('until: ok', 'hold: 5s'), 4, 'unknown-key', /"hold".*until, within/],
+    [step('break: kill'), 3, 'missing-key', /"target"/],
+    [step('break: kil', 'target: redis.master'), 3, 'invalid-value', /"kil".*"kill"/],
+    [step('break: kill', 'tagret: redis.master'), 4, 'unknown-key', /"tagret".*"target"/],
+    [step('break: kill', 'target: redis.mastre'), 4, 'unknown-role', /"redis.mastre".*"redis.master"/],
+    [kill('percent: 5'), 5, 'unknown-key', /"percent".*kill/],
+    [kill('hold: long'), 5, 'invalid-value', /recovered, none/],
+    [kill('beyond-tolerance: maybe'), 5, 'invalid-value', /true.*false/],
+    [kill('beyond_tolerance: true'), 5, 'unknown-key', /"beyond-tolerance"/],
+    [loss('percent: 150'), 5, 'invalid-value', / 1 .* 100/],
+    [loss('kbit: 8'), 5, 'unknown-key', /"kbit".*percent/],
+    [step('break: delay', 'target: redis.master'), 3, 'missing-key', /"delay"/],
+    [step('break: partition', 'target: redis.master', 'from: [mars]'), 5, 'invalid-value', /"mars".*etcd, patroni/],
+    [step('drill: cascade', 'expect: { mysql: {} }'), 4, 'unknown-key', /"mysql".*patroni, .*, app/],
+    [step('drill: cascade', 'expect:', '  redis:', '    outtage: 1s'), 6, 'unknown-key', /"outage"/],
+    [step('drill: cascade', 'expect: { redis: { lost: few } }'), 4, 'invalid-value', /"expect.redis.lost".*number/],
+    [step('break:', listed, 'target: redis.master'), 5, 'unknown-key', /"target"/],
+    [step('break:', listed, '  - { fault: rate, target: a }'), 5, 'missing-key', /"kbit"/],
+  ])('case %#: line $1, $2', (text, line, code, values) => {
+    expect(rejectionOf(text)).toEqual(errorAt(line, code, values));
   });
 });
 
@@ -165,15 +171,15 @@ describe('every step is checked against the stack before the first one runs', ()
   const withLateStep = (entry: string) => `steps:\n  - drill: redis-switchover\n  - ${entry}\n`;
 
   test.each([
-    ['{ break: kill, target: patroni9 }', /no member "patroni9".*did you mean "patroni1"/],
-    ['{ break: kill, target: patroni9, expect: { patroni: {} } }', /no member "patroni9"/],
-    ['{ break: kill, target: redsi.master }', /did you mean "redis.master"/],
-    ['drill: slow-network:redis9', /"redis9"/],
-    ['{ drill: redis-switchover, expect: { patroni: { outage: 5s } } }', /patroni, but .* measures only redis/],
-    ['{ drill: patroni-switchover, expect: { haproxy: { outage: 5s } } }', /the stack has no haproxy/],
-    ['{ drill: redis-switchover, expect: { app: { outage: 5s } } }', /no application is named/],
-  ])('%s', (entry, problem) => {
-    expect(rejectionMessage(withLateStep(entry), stack)).toMatch(new RegExp(`^x, line 3: .*${problem.source}`));
+    ['{ break: kill, target: patroni9 }', 'unknown-member', /"patroni9".*"patroni1"/],
+    ['{ break: kill, target: patroni9, expect: { patroni: {} } }', 'unknown-member', /"patroni9"/],
+    ['{ break: kill, target: redsi.master }', 'unknown-member', /"redis.master"/],
+    ['drill: slow-network:redis9', 'unknown-member', /"redis9"/],
+    ['{ drill: redis-switchover, expect: { patroni: { outage: 5s } } }', 'limit-not-measured', /patroni.* redis$/],
+    ['{ drill: patroni-switchover, expect: { haproxy: { outage: 5s } } }', 'limit-not-measured', /stack.* haproxy$/],
+    ['{ drill: redis-switchover, expect: { app: { outage: 5s } } }', 'limit-not-measured', /--app/],
+  ])('%s', (entry, code, values) => {
+    expect(rejectionOf(withLateStep(entry), stack)).toEqual(errorAt(3, code, values));
   });
 
   test('an application may be configured in the file or outside it', () => {
@@ -195,21 +201,21 @@ describe('every step is checked against the stack before the first one runs', ()
 
 describe('the limits of a step', () => {
   const [result] = patroniLeaderKill.systems;
-  if (result === undefined || result.outageMs === null) throw new Error('the fixture has no figures');
+  if (result === undefined || result.outageMs === null) throw new Error('the fixture has no measurements');
 
   test('are met, or are reported as exceeded', () => {
     const outageMs = result.outageMs ?? 0;
     expect(brokenLimits({ patroni: { outageMs, lost: 0 } }, patroniLeaderKill)).toEqual([]);
     expect(brokenLimits({ patroni: { outageMs: 1000 } }, patroniLeaderKill)).toEqual([
-      expect.stringMatching(/^patroni: writes were out for [\d.]+ s, at most 1 s were asked for$/),
+      { code: 'drill.limit-downtime', text: expect.stringMatching(/^patroni.* 20\.7 s.* 1 s$/) },
     ]);
   });
 
   test('are violated by a missing measurement', () => {
     const unread = { ...patroniLeaderKill, systems: [{ ...result, writes: { ...result.writes, lost: null } }] };
     expect(brokenLimits({ patroni: { lost: 0 }, redis: { lost: 0 } }, unread)).toEqual([
-      'patroni: nobody knows how many acknowledged writes were lost, at most 0 were asked for',
-      'redis was not measured',
+      { code: 'drill.limit-data-loss', text: expect.stringMatching(/^patroni.* unknown.* 0$/) },
+      { code: 'drill.limit-not-measured', text: expect.stringMatching(/^redis/) },
     ]);
   });
 });

@@ -23,7 +23,7 @@ function engine({ aheadMs = 0 } = {}) {
   return {
     watched: { events, skew },
     lose: () => lose(new Error('gone')),
-    say: (containerId: string, action: string, at: number) =>
+    emit: (containerId: string, action: string, at: number) =>
       emit({ containerId, action, at, name: containerId, project: null, attributes: {} }),
   };
 }
@@ -58,7 +58,7 @@ test('returns the timestamp of the first event that matches the container and ac
     ['abc', 'kill', since + 3.25],
     ['abc', 'die', since + 9],
   ] as const) {
-    docker.say(id, action, at);
+    docker.emit(id, action, at);
     await new Promise(setImmediate);
   }
   expect(await eventTime).toBe(since + 3.25);
@@ -69,7 +69,7 @@ test('an event that arrived before the query is found too', async () => {
   const { ready, timeOf } = watch(docker);
   await ready;
   const at = Date.now() + 0.5;
-  docker.say('abc', 'pause', at);
+  docker.emit('abc', 'pause', at);
   await new Promise(setImmediate);
   expect(await timeOf('abc', ['pause'], at - 100, 1_000)).toBe(at);
 });
@@ -79,7 +79,7 @@ test('events are matched correctly when the engine’s clock is skewed', async (
   const { ready, timeOf, skewMs } = watch(docker);
   await ready;
   const since = Date.now();
-  docker.say('abc', 'kill', since + 90_010);
+  docker.emit('abc', 'kill', since + 90_010);
   await new Promise(setImmediate);
   const eventTime = await timeOf('abc', ['kill'], since, 1_000);
   expect(eventTime).toBe(since + 90_010);
@@ -97,9 +97,9 @@ test('a missing event gives null after the timeout, even if the stream was lost'
 test('ready rejects if the engine refuses the event stream', async () => {
   const { watched } = engine();
   const refuse = async function* (): AsyncGenerator<EngineEvent> {
-    yield await Promise.reject(new Error('closed to this user'));
+    yield await Promise.reject(new Error('permission denied'));
   };
   const watching = watchInjection({ ...watched, events: refuse });
   onTestFinished(watching.close);
-  await expect(watching.ready).rejects.toThrow('closed to this user');
+  await expect(watching.ready).rejects.toThrow('permission denied');
 });

@@ -21,8 +21,8 @@ export type CrashScenario = {
   /** The member that a partition separates the target from. */
   readonly peer: Pick<Member, 'name' | 'system' | 'container'>;
   readonly fault: Fault;
-  /** `asking` means that the request was sent to the engine and has not been answered yet. */
-  readonly dies: 'before' | 'asking' | 'after' | 'measuring';
+  /** `injecting` means that the request was sent to the engine and has not been answered yet. */
+  readonly dies: 'before' | 'injecting' | 'after' | 'measuring';
   readonly deadlineMs: number;
 };
 
@@ -55,7 +55,7 @@ await openJournal({ env, project }).write({
 });
 if (dies === 'before') die();
 const injected = inject();
-if (dies === 'asking') {
+if (dies === 'injecting') {
   await sleep(fault.kind === 'stop' ? 1_000 : 150); // a stop has a 5 s grace period; network rules take half a second
   die();
 }

@@ -32,7 +32,8 @@ test('quorum loss blocks all writes until it is healed, and then everything reco
     expect(phases.writableMs).toBeGreaterThan(20_000);
     expect(writes).toMatchObject(nothingLost);
   }
-  expect(run.report.why).toMatch(/took no writes until it was healed, as expected/);
+  // At least one system is described by its recovery after healing, rather than as a missed prediction.
+  expect(run.report.why).toMatch(/ m?s after healing/);
   await okReport();
 });
 

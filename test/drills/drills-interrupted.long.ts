@@ -45,7 +45,7 @@ test('if a drill is killed with SIGKILL during recovery, the watchdog undoes eve
 
   const { code, stdout, stderr } = await runCli(['heal', ...projectArgs]);
   expect({ code, stdout }).toEqual({ code: 0, stdout: 'nothing to heal\n' });
-  expect(stderr).toMatch(new RegExp(`^healed in "paws" at .* by the dead-man: .*${name}.*$`, 'm'));
+  expect(stderr).toMatch(new RegExp(`^healed in "paws" at .* by the watchdog: .*${name}.*$`, 'm'));
   await waitUntilHealthy();
 });
 
@@ -63,7 +63,11 @@ test('Ctrl+C during recovery heals first, reports the stop, and exits 130 within
   expect(await isPaused()).toBe(false);
   expect(code).toBe(130);
   expectWithinMs(tookMs, 15_000);
-  expect(report).toMatchObject({ verdict: 'inconclusive', healed: true, why: expect.stringMatching(/stopped/) });
+  expect(report).toMatchObject({
+    verdict: 'inconclusive',
+    healed: true,
+    codes: expect.arrayContaining(['drill.stopped']),
+  });
   await waitUntilHealthy();
   expect(await findDrillLeftovers()).toEqual([]);
 });

@@ -68,9 +68,14 @@ test('without synchronous replication, writes acknowledged after replication is 
   if (report === null) throw new Error('no report');
   expect(code).toBe(1);
   // The system does not guarantee zero data loss, so only the drill file's stricter limit fails.
-  expect(report).toMatchObject({ verdict: 'failed', healed: true, why: expect.stringMatching(/^patroni.*asked for/) });
-  const { phases, writes, lostWrites, failures } = resultOf(report, 'patroni');
-  expect(failures).toEqual([expect.stringContaining(`${writes.lost} acknowledged writes lost, at most 0`)]);
+  expect(report).toMatchObject({
+    verdict: 'failed',
+    healed: true,
+    codes: expect.arrayContaining(['drill.limit-data-loss']),
+  });
+  const { phases, writes, lostWrites, failures, failureCodes } = resultOf(report, 'patroni');
+  expect(failureCodes).toEqual(['drill.limit-data-loss']);
+  expect(failures).toEqual([expect.stringContaining(` ${writes.lost} `)]);
   expect(writes.durability).toMatch(/^asynchronous/);
   expect(writes.lost).toBeGreaterThan(20); // 2 s at 2 × 20 writes per second, minus those in flight
   expect(lostWrites).toHaveLength(Math.min(100, writes.lost ?? 0)); // the report lists at most 100
@@ -94,7 +99,8 @@ test('without synchronous replication, writes acknowledged after replication is 
       ) ?? null,
     10_000,
   );
-  expect(lossEvent.text).toMatch(/^patroni\d acknowledges writes again after .*; those of [1-3] s before are lost$/);
+  expect(lossEvent).toMatchObject({ code: 'patroni.writable', level: 'bad' });
+  expect(lossEvent.text).toMatch(/^patroni\d .* [1-3] s/);
   const ledgerMs = (last?.ackedMs ?? 0) - (first?.ackedMs ?? 0);
   expect(Math.abs((lossEvent.lostMs ?? 0) - ledgerMs)).toBeLessThan(1_500);
   await recorder.kill();

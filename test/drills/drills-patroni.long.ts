@@ -11,11 +11,11 @@ const passed = { code: 0, report: { verdict: 'passed', healed: true, stack: proj
 const nothingLost = { lost: 0, unexpected: 0 };
 
 test('a killed leader is replaced within 25 s without data loss, and an independent client sees the same downtime', async () => {
-  const outsider = await startIndependentClient();
-  onTestFinished(() => outsider.remove());
+  const client = await startIndependentClient();
+  onTestFinished(() => client.remove());
   const run = await runDrillWithReport('patroni-leader-kill');
   const after = await okReport();
-  const acks = await outsider.stop();
+  const acks = await client.stop();
 
   expect(run).toMatchObject(passed);
   const { phases, writes, leaderBefore, leaderAfter, outageMs } = resultOf(run.report, 'patroni');
@@ -33,7 +33,7 @@ test('a killed leader is replaced within 25 s without data loss, and an independ
   );
 
   const observedGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
-  process.stdout.write(`outage by the report ${outageMs} ms, by the outsider ${observedGapMs} ms\n`);
+  process.stdout.write(`downtime: report ${outageMs} ms, independent client ${observedGapMs} ms\n`);
   expect(outageMs).toBeGreaterThan(10_000);
   expectWithinMs(Math.abs(observedGapMs - (outageMs ?? 0)), 250);
 }, 240_000);

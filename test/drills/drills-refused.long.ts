@@ -23,7 +23,8 @@ describe('on a degraded stack', () => {
       runCli(['drill', 'redis-master-kill', '--dry-run', ...projectArgs]),
     ]);
     expect(headless).toMatchObject({ code: 2, report: { verdict: 'not-run', injectedAt: null, systems: [] } });
-    expect(headless.report?.why).toMatch(/Sentinel is degraded \(.*sentinel3.*\): wait until it is ok/);
+    expect(headless.report?.codes).toContain('precondition.unhealthy');
+    expect(headless.report?.why).toMatch(/Sentinel .*degraded.*sentinel3/);
     expect(dry.code).toBe(2);
     expect(dry.stdout).toContain(headless.report?.why.replace(/\.$/, ''));
     expect(await changesSince(begun)).toEqual([]);

@@ -30,15 +30,16 @@ describe('on a healthy stack', () => {
   });
 
   test.each([
-    ['without a terminal and without --yes', ['redis-switchover'], /^paws-top: without a terminal .* needs --yes\n$/],
-    ['with --read-only', ['redis-switchover', '--yes', '--read-only'], /^paws-top: [^\n]*--read-only[^\n]*\n$/],
-    ['a name that no drill has', ['redis-master-kil', '--yes'], /^[^\n]*redis-master-kil[^\n]*\n$/],
-    ['no name', ['--yes'], /^[^\n]*which drill[^\n]*\n$/],
-    ['a file that is not there', ['--file', 'nowhere.yaml', '--yes'], /^[^\n]*nowhere\.yaml[^\n]*\n$/],
-  ])('%s: the drill is not run, and exits 64 with a one-line error', async (_, args, expectedError) => {
+    ['no terminal and no --yes', ['redis-switchover'], '--yes'],
+    ['--read-only', ['redis-switchover', '--yes', '--read-only'], '--read-only'],
+    ['an unknown drill name', ['redis-master-kil', '--yes'], 'redis-master-kil'],
+    ['no drill name', ['--yes'], 'random'],
+    ['a missing file', ['--file', 'nowhere.yaml', '--yes'], 'nowhere.yaml'],
+  ])('with %s, the drill is not run, and exits 64 with a one-line error', async (_, args, value) => {
     const { code, stdout, stderr } = await runCli(['drill', ...args, ...projectArgs]);
     expect({ code, stdout }).toEqual({ code: 64, stdout: '' });
-    expect(stderr).toMatch(expectedError);
+    expect(stderr).toMatch(/^paws-top: [^\n]*\n$/);
+    expect(stderr).toContain(value);
     expect(await changesSince(begun)).toEqual([]);
   });
 

@@ -54,13 +54,13 @@ test('a finished drill can be dismissed while its report is being saved, but a r
 test('a drill reports the preparing stage immediately, before any member is queried', async () => {
   const state = mkdtempSync(join(tmpdir(), 'paws-top-drills-'));
   onTestFinished(() => rmSync(state, { recursive: true }));
-  const survey = () => Promise.reject(new Error('nobody answers'));
+  const survey = () => Promise.reject(new Error('discovery failed'));
   const ground = { env: { XDG_STATE_HOME: state }, project: 'paws', host: null, survey } as unknown as DrillContext;
   const drilling = createDrillRunner({ ground, deadManArgv: [], ensureNettools: async () => {} });
   const stages: string[] = [];
   const onProgress = ({ stage }: DrillProgress) => stages.push(stage);
   const run = drilling.run(progress().plan, { perSecond: 20, onProgress, signal: new AbortController().signal });
   expect(stages).toEqual(['preparing']);
-  expect(await run).toMatchObject({ verdict: 'not-run', why: expect.stringContaining('nobody answers') });
+  expect(await run).toMatchObject({ verdict: 'not-run', why: expect.stringContaining('discovery failed') });
   expect(stages.at(-1)).toBe('done');
 });

@@ -89,7 +89,7 @@ test.each(['patroni', 'redis', 'etcd'] as const)(
 test.each(['patroni', 'redis'] as const)(
   '%s: reading from a member that is not the primary is rejected',
   async (system) => {
-    const ledger = await openLedger(system, { access, run: 'nobody', perSecond: 20, deadlineMs: 1000, most: 10 });
+    const ledger = await openLedger(system, { access, run: 'unused', perSecond: 20, deadlineMs: 1000, most: 10 });
     onTestFinished(() => ledger.close());
     const primary = await primaryOf[system]();
     const other = access.find(({ member }) => member.system === system && member.name !== primary)?.member.name ?? '';

@@ -108,7 +108,7 @@ describe('a commit that waits for a standby that never confirms', () => {
       deadlineMs: 1,
       most: 1,
     });
-    expect(await ledger.durability()).toBe('asynchronous: the last commits may be lost');
+    expect(await ledger.durability()).toMatch(/^asynchronous/);
     await waitFor('ghost');
     onTestFinished(() => waitFor(''));
     await eventually(async () => ((await ledger.durability()) === 'synchronous: on, ghost' ? true : null), 5000);
@@ -178,9 +178,9 @@ test('when a paused primary resumes, it acknowledges only the write that had no 
   // One write was sent on the regular connection; later ones could not even connect.
   expect(ledger.counts().indeterminate).toBe(1);
   await postgres.unpause();
-  const zombie = await eventually(() => (pendingWrite?.outcome === null ? null : (pendingWrite ?? null)), 5000);
-  expect(zombie).toMatchObject({ outcome: 'acked', viaOld: true });
-  expect((zombie.endedAt ?? 0) - zombie.sentAt).toBeGreaterThan(1000);
+  const lateWrite = await eventually(() => (pendingWrite?.outcome === null ? null : (pendingWrite ?? null)), 5000);
+  expect(lateWrite).toMatchObject({ outcome: 'acked', viaOld: true });
+  expect((lateWrite.endedAt ?? 0) - lateWrite.sentAt).toBeGreaterThan(1000);
 
   await waitForAcks(ledger, ledger.counts().acked + 5);
   await ledger.stop();
@@ -215,7 +215,7 @@ test('in a Redis split brain, writes acknowledged by the old master are reported
   );
   await ledger.stop();
   const read = await ledger.read('redis2');
-  await expect(ledger.read('redis1')).rejects.toThrow('it is not a master');
+  await expect(ledger.read('redis1')).rejects.toThrow('not a master');
   const to = performance.now();
   const result = tallyWrites({ attempts: ledger.attempts(), read, injectedAt, from, to });
 

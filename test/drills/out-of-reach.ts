@@ -8,8 +8,8 @@ export async function expectReplaced(id: 'patroni-leader-pause' | 'patroni-leade
   onTestFinished(() => first.end(), 60_000);
   await first.says(/^recovering:/m);
   const second = await drill('redis-switchover');
-  expect(second).toMatchObject({ code: 2, report: { verdict: 'not-run' } });
-  expect(second.report?.why).toContain(`process ${first.pid} is running`);
+  expect(second).toMatchObject({ code: 2, report: { verdict: 'not-run', codes: ['precondition.busy'] } });
+  expect(second.report?.why).toContain(`process ${first.pid} `);
 
   const { report, ...rest } = await first.finished;
   if (report === null) throw new Error(`no report, exit ${rest.code}:\n${rest.stderr}`);

@@ -49,7 +49,7 @@ export async function startIndependentClient(proxy?: ProxyAddress): Promise<Inde
     async stop() {
       await container.stop({ t: 15 });
       const { State } = await container.inspect();
-      if (State.ExitCode !== 0) throw new Error(`the outsider ended with ${State.ExitCode}`);
+      if (State.ExitCode !== 0) throw new Error(`the independent client exited with ${State.ExitCode}`);
       return acks();
     },
     remove,

@@ -1,14 +1,22 @@
 import { describe, expect, test } from 'vitest';
 import { drillCatalogue } from '../../source/drills/catalogue.ts';
-import { planDrill } from '../../source/drills/plan.ts';
+import { describePlanChanges, planDrill } from '../../source/drills/plan.ts';
 import { targetsOf } from '../../source/drills/targets.ts';
 import { holdDownMs, noHoldMs, watchdogDelayMs } from '../../source/systems/kit/drills/durations.ts';
-import type { Drill, JournalEntry, TargetSelector } from '../../source/systems/kit/drills/types.ts';
+import type {
+  Drill,
+  DrillPlan,
+  DrillTarget,
+  JournalEntry,
+  TargetSelector,
+} from '../../source/systems/kit/drills/types.ts';
 import * as h from '../helpers/snapshots.ts';
 import { drillById, facts, planOf, stackStateOf, stackStateWith, withPatroniSettings } from './seen.ts';
 
 const namesOf = (selector: TargetSelector, state = stackStateWith()) =>
   targetsOf(selector, state).map((target) => target.name);
+
+const blocker = (code: string, values: RegExp) => ({ code, text: expect.stringMatching(values) });
 
 describe('target selection', () => {
   test.each<[TargetSelector, string[]]>([
@@ -22,7 +30,7 @@ describe('target selection', () => {
     ['etcd.follower', ['etcd1']],
     ['etcd.majority', ['etcd2', 'etcd1']],
     [{ member: 'redis3' }, ['redis3']],
-    [{ member: 'nobody' }, []],
+    [{ member: 'unknown' }, []],
   ])('%s', (selector, names) => {
     expect(namesOf(selector)).toEqual(names);
   });
@@ -124,7 +132,9 @@ describe('a drill is adapted to the stack', () => {
 });
 
 describe('a drill is blocked by', () => {
-  const missing = (id: string, ...modifiers: h.Modifier[]) => planOf(id, stackStateWith(...modifiers)).missing;
+  const blockersOf = ({ missing, missingCodes }: DrillPlan) =>
+    missing.map((text, at) => ({ code: missingCodes?.[at], text }));
+  const blockers = (id: string, ...modifiers: h.Modifier[]) => blockersOf(planOf(id, stackStateWith(...modifiers)));
   const entry: JournalEntry = {
     schema: 1,
     id: 'a1',
@@ -146,23 +156,22 @@ describe('a drill is blocked by', () => {
   });
 
   test('an involved system that is not ok, but not by an unrelated one', () => {
-    const expected = [
-      'Patroni is degraded (patroni3 (replica) is stopped (exit 137); the cluster still tolerates 1 more): wait until it is ok',
-    ];
-    expect(missing('patroni-leader-kill', h.stopped('patroni3'))).toEqual(expected);
-    expect(missing('redis-master-kill', h.stopped('patroni3'))).toEqual([]);
+    expect(blockers('patroni-leader-kill', h.stopped('patroni3'))).toEqual([
+      blocker('precondition.unhealthy', /^Patroni .*degraded.*patroni3/),
+    ]);
+    expect(blockers('redis-master-kill', h.stopped('patroni3'))).toEqual([]);
   });
 
   test('a degraded etcd, if Patroni has to fail over', () => {
-    expect(missing('patroni-leader-kill', h.stopped('etcd1'))).toEqual([expect.stringMatching(/^etcd is degraded /)]);
+    expect(blockers('patroni-leader-kill', h.stopped('etcd1'))).toEqual([
+      blocker('precondition.unhealthy', /^etcd .*degraded/),
+    ]);
   });
 
   test('a Sentinel in TILT', () => {
     const tilt = h.withMemberStatus('sentinel', 'sentinel1', () => ({ tilt: true }));
-    expect(missing('redis-master-kill', tilt)).toContain(
-      'a Sentinel is in TILT and fails nothing over: wait 30 s, or for the clock to be steady',
-    );
-    expect(missing('patroni-leader-kill', tilt)).toEqual([]);
+    expect(blockers('redis-master-kill', tilt)).toContainEqual(blocker('precondition.failover-blocked', /TILT/));
+    expect(blockers('patroni-leader-kill', tilt)).toEqual([]);
   });
 
   test('Patroni in maintenance mode, or a scheduled switchover', () => {
@@ -181,39 +190,31 @@ describe('a drill is blocked by', () => {
         },
       })),
     );
-    expect(missing('patroni-leader-kill', ...paused)).toContain(
-      'Patroni is in maintenance mode and fails nothing over: resume it first',
-    );
-    expect(missing('patroni-leader-kill', ...scheduled)).toContain(
-      'a switchover of Patroni is scheduled for 2026-01-16T03:00:00Z: cancel it, or wait for it',
-    );
+    const code = 'precondition.failover-blocked';
+    expect(blockers('patroni-leader-kill', ...paused)).toContainEqual(blocker(code, /maintenance/));
+    expect(blockers('patroni-leader-kill', ...scheduled)).toContainEqual(blocker(code, /2026-01-16T03:00:00Z/));
   });
 
   test('a member that missed the latest poll', () => {
-    expect(missing('redis-failover', h.silent('redis2', 2000))).toEqual([
-      expect.stringMatching(/^Redis is degraded \(redis2 \(replica\) has not answered for 2 s;/),
+    expect(blockers('redis-failover', h.silent('redis2', 2000))).toEqual([
+      blocker('precondition.unhealthy', /^Redis .*degraded.*redis2.* 2 s/),
     ]);
   });
 
   test('an unreachable engine', () => {
-    expect(missing('redis-failover', h.engineLost(1000))).toContain(
-      'the container engine does not answer: wait until it is connected again',
-    );
+    expect(planOf('redis-failover', stackStateWith(h.engineLost(1000))).missingCodes).toContain('no-engine');
   });
 
   test('a fault in the journal', () => {
-    expect(planOf('cascade', stackStateWith(), { journal: [entry] }).missing).toEqual([
-      'a fault is still in the journal (pause of patroni2): run paws-top heal',
+    expect(blockersOf(planOf('cascade', stackStateWith(), { journal: [entry] }))).toEqual([
+      blocker('precondition.unhealed-fault', /pause of patroni2.*paws-top heal/),
     ]);
   });
 
   test('another process that is running a drill or an action', () => {
-    expect(planOf('cascade', stackStateWith(), { running: { pid: 71, drill: 'redis-failover' } }).missing).toEqual([
-      'process 71 is running the drill redis-failover: wait until it is done',
-    ]);
-    expect(planOf('cascade', stackStateWith(), { running: { pid: 71, drill: 'action' } }).missing).toEqual([
-      'process 71 is changing the stack: wait until it is done',
-    ]);
+    const during = (drill: string) => blockersOf(planOf('cascade', stackStateWith(), { running: { pid: 71, drill } }));
+    expect(during('redis-failover')).toEqual([blocker('precondition.busy', /71 .*redis-failover/)]);
+    expect(during('action')).toEqual([blocker('precondition.busy', /71 (?!.*drill)/)]);
   });
 
   test('a target container that is not running', () => {
@@ -221,54 +222,65 @@ describe('a drill is blocked by', () => {
       ...drillById('network-loss'),
       breaks: [{ fault: { kind: 'kill' }, target: { member: 'redis3' } }],
     } as const;
-    expect(planDrill(drill, stackStateWith(h.stopped('redis3')), facts).missing).toContain(
-      'the container of redis3 is exited: start it',
+    expect(blockersOf(planDrill(drill, stackStateWith(h.stopped('redis3')), facts))).toContainEqual(
+      blocker('precondition.container-not-running', /redis3.*exited/),
     );
   });
 
   test('faults beyond the tolerance, unless the drill allows that', () => {
     const majority = [{ fault: { kind: 'kill' }, target: 'etcd.majority' }] as const;
     const drill = { ...drillById('etcd-leader-kill'), breaks: majority };
-    expect(planDrill(drill, stackStateWith(), facts).missing).toEqual([
-      'etcd can lose 1 member at once, and this takes 2',
+    expect(blockersOf(planDrill(drill, stackStateWith(), facts))).toEqual([
+      blocker('precondition.beyond-tolerance', /^etcd .* 1 .* 2$/),
     ]);
     expect(planDrill({ ...drill, beyondTolerance: true }, stackStateWith(), facts).missing).toEqual([]);
   });
 
   test('a small stack that has no member to spare', () => {
     const small = stackStateOf(h.healthySnapshot({ profile: 'minimal' }));
-    expect(planOf('patroni-leader-kill', small).missing).toEqual([
-      'Patroni cannot lose a member now: it needs more of them, or all of them back',
+    expect(blockersOf(planOf('patroni-leader-kill', small))).toEqual([
+      blocker('precondition.beyond-tolerance', /Patroni/),
     ]);
-    expect(planOf('patroni-switchover', small).missing).toEqual([
-      'no Patroni member is there to take over: start another one',
-    ]);
+    expect(blockersOf(planOf('patroni-switchover', small))).toEqual([blocker('precondition.no-candidate', /Patroni/)]);
   });
 
   test.each([
-    ['redis-failover', { redis: 1 }, 'no Redis member is there to take over: start another one'],
-    ['redis-switchover', { redis: 1 }, 'no Redis member is there to take over: start another one'],
-    ['etcd-move-leader', { etcd: 1, etcdLeader: 'etcd1' }, 'no etcd member is there to take over: start another one'],
-  ])('the lack of a failover candidate, for %s', (id, shape, message) => {
-    expect(planOf(id, stackStateOf(h.healthySnapshot({}, shape))).missing).toContain(message);
+    ['redis-failover', { redis: 1 }, /Redis/],
+    ['redis-switchover', { redis: 1 }, /Redis/],
+    ['etcd-move-leader', { etcd: 1, etcdLeader: 'etcd1' }, /etcd/],
+  ])('the lack of a failover candidate, for %s', (id, shape, system) => {
+    const plan = planOf(id, stackStateOf(h.healthySnapshot({}, shape)));
+    expect(blockersOf(plan)).toContainEqual(blocker('precondition.no-candidate', system));
   });
 
   test('a role that no member has', () => {
     const off = stackStateOf(h.healthySnapshot({}, { syncMode: 'off', syncStandbys: [] }));
-    expect(planOf('patroni-standby-kill', off).missing).toEqual([
-      'Patroni has no sync standby: wait until it has named one, or turn synchronous_mode on',
+    expect(blockersOf(planOf('patroni-standby-kill', off))).toEqual([
+      blocker('precondition.no-target', /synchronous_mode/),
     ]);
   });
 
   test('missing or unchecked netem support, if the drill delays packets', () => {
     const delay = { fault: { kind: 'delay', ms: 50, jitterMs: 0 }, target: 'redis.replica' } as const;
     const drill = { ...drillById('sentinel-kill'), breaks: [delay] };
-    expect(planDrill(drill, stackStateWith(), { ...facts, netem: false }).missing).toEqual([
-      'this kernel cannot delay packets: load its module sch_netem, or use network-loss or network-rate',
+    expect(blockersOf(planDrill(drill, stackStateWith(), { ...facts, netem: false }))).toEqual([
+      blocker('precondition.no-netem', /sch_netem/),
     ]);
-    expect(planOf('slow-network', stackStateWith(), { netem: null }).missing).toHaveLength(1);
+    expect(planOf('slow-network', stackStateWith(), { netem: null }).missingCodes).toEqual(['precondition.not-ready']);
     expect(planOf('network-loss', stackStateWith(), { netem: null }).missing).toEqual([]);
   });
+});
+
+test('a confirmed plan is out of date if its target or the target’s container has changed', () => {
+  const plan = planOf('patroni-leader-kill');
+  const withTarget = (change: Partial<DrillTarget>): DrillPlan => ({
+    ...plan,
+    breaks: plan.breaks.map((one) => ({ ...one, targets: one.targets.map((target) => ({ ...target, ...change })) })),
+  });
+  const code = 'precondition.stack-changed';
+  expect(describePlanChanges(plan, plan)).toEqual([]);
+  expect(describePlanChanges(plan, withTarget({ name: 'patroni3' }))).toEqual([blocker(code, /patroni2.*patroni3/)]);
+  expect(describePlanChanges(plan, withTarget({ containerId: 'new' }))).toEqual([blocker(code, /container.*patroni2/)]);
 });
 
 describe('hold time and watchdog deadline', () => {

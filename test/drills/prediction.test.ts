@@ -21,7 +21,7 @@ function predicted(
   known: Partial<DrillFacts> = {},
 ): Prediction {
   const prediction = planOf(id, state, known).predictions[system];
-  if (prediction === undefined) throw new Error(`${id} predicts nothing of ${system}`);
+  if (prediction === undefined) throw new Error(`${id} has no prediction for ${system}`);
   return prediction;
 }
 
@@ -51,13 +51,9 @@ describe('predictions are narrow and contain the times measured on this stack', 
 });
 
 test('a prediction explains its reasoning, with numbers', () => {
-  expect(predicted('patroni-leader-kill', 'patroni').why).toBe(
-    'the lease of 20 s is renewed every 2 s, so it ends 18–20 s after the kill; etcd notices that within 0.5 s; up to 2 s to ask the dead leader for its state; 0.5–2 s to promote',
-  );
-  expect(predicted('redis-master-pause', 'redis').why).toMatch(
-    /^its silence begins with the next PING, within 1 s, and is called down after 2 s; up to 1 s until the Sentinels/,
-  );
-  expect(predicted('etcd-quorum-loss', 'patroni').why).toMatch(/goes read-only within 14.7 s; it is left so for 30 s/);
+  expect(predicted('patroni-leader-kill', 'patroni').why).toMatchSnapshot();
+  expect(predicted('redis-master-pause', 'redis').why).toMatchSnapshot();
+  expect(predicted('etcd-quorum-loss', 'patroni').why).toMatchSnapshot();
 });
 
 describe('predictions follow the live configuration', () => {
@@ -73,7 +69,7 @@ describe('predictions follow the live configuration', () => {
     const prediction = predicted('patroni-leader-kill', 'patroni', stackStateWith(...unset));
     expect(prediction).toMatchObject({
       minMs: 20_500,
-      why: expect.stringMatching(/^Patroni does not tell its settings/),
+      why: expect.stringMatching(/defaults.* 30 s/),
     });
   });
 
@@ -110,19 +106,19 @@ describe('Patroni', () => {
     const both = predicted('cascade', 'patroni');
     expect(both.minMs).toBeGreaterThan(h.patroniSettings.ttlMs);
     expect(both.boundMs).toBe(28_000);
-    expect(both.why).toMatch(/gives the lease its whole 20 s again/);
+    expect(both.why).toMatch(/etcd leader.*lease.* 20 s/);
   });
 
   test('a crash is recovered in place, faster than a lease expires', () => {
     const prediction = predicted('patroni-postgres-crash', 'patroni');
     expect(prediction.maxMs).toBeLessThan(10_000);
-    expect(prediction.why).toMatch(/in place/);
+    expect(prediction.why).toMatch(/restarts/);
     const never = predicted(
       'patroni-postgres-crash',
       'patroni',
       stackStateWith(...withPatroniSettings({ primaryStartTimeoutMs: 0 })),
     );
-    expect(never.why).toMatch(/hands over/);
+    expect(never.why).toMatch(/primary_start_timeout/);
   });
 
   test('writes continue after losing a replica, a Sentinel or an etcd member', () => {
@@ -144,7 +140,7 @@ describe('Patroni', () => {
     const quorum = stackStateOf(h.healthySnapshot({}, shape));
     expect(predictionFor([{ fault: { kind: 'kill' }, target: 'patroni.sync_standby' }], quorum)).toMatchObject({
       maxMs: 0,
-      why: '1 standby can still confirm, and commits wait for 1',
+      why: expect.stringMatching(/^1 standby.* 1$/),
     });
   });
 

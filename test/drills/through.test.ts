@@ -21,18 +21,18 @@ beforeAll(() => {
 });
 
 const member = { name: 'turnstile1', container: 'paws-turnstile1-1', aliases: [] };
-const seenWithProxy = () => stackStateOf({ ...h.healthySnapshot(), turnstile: [member] } as Snapshot);
+const stateWithProxy = () => stackStateOf({ ...h.healthySnapshot(), turnstile: [member] } as Snapshot);
 
 test('a drill that measures a proxy’s backend also measures the proxy, with its added delay', () => {
   expect(measuredSystems()).toEqual(['patroni', 'haproxy', 'pgbouncer', 'turnstile', 'redis', 'etcd']);
-  const { drill, predictions, missing } = planOf('patroni-leader-kill', seenWithProxy());
+  const { drill, predictions, missing } = planOf('patroni-leader-kill', stateWithProxy());
   expect(missing).toEqual([]);
   expect(Object.keys(drill.expects)).toEqual(['patroni', 'turnstile']);
   expect(drill.expects.turnstile).toEqual({ ...drill.expects.patroni, change: 'either' });
   expect(predictions.turnstile?.minMs).toBe(predictions.patroni?.minMs);
   expect(predictions.turnstile?.boundMs).toBe((predictions.patroni?.boundMs ?? 0) + 3000);
-  expect(predictions.turnstile?.why).toMatch(/to promote; Turnstile looks every 3 s$/);
-  expect(Object.keys(planOf('etcd-leader-kill', seenWithProxy()).drill.expects)).toEqual([
+  expect(predictions.turnstile?.why).toMatch(/to promote; Turnstile polls every 3 s$/);
+  expect(Object.keys(planOf('etcd-leader-kill', stateWithProxy()).drill.expects)).toEqual([
     'patroni',
     'turnstile',
     'etcd',
@@ -40,7 +40,7 @@ test('a drill that measures a proxy’s backend also measures the proxy, with it
 });
 
 test('no proxy is measured if the drill is about another system or the stack has no proxy', () => {
-  expect(Object.keys(planOf('redis-master-kill', seenWithProxy()).drill.expects)).toEqual(['redis']);
+  expect(Object.keys(planOf('redis-master-kill', stateWithProxy()).drill.expects)).toEqual(['redis']);
   expect(Object.keys(planOf('patroni-leader-kill').drill.expects)).toEqual(['patroni']);
 });
 
@@ -48,7 +48,7 @@ test('no proxy is measured if the drill is about another system or the stack has
 async function runIndependentClient(port: number, signal: AbortSignal): Promise<readonly number[]> {
   const acks: number[] = [];
   const once = async () => {
-    const client = new Client({ host: '127.0.0.1', port, user: 'somebody', connectionTimeoutMillis: 900 });
+    const client = new Client({ host: '127.0.0.1', port, user: 'app', connectionTimeoutMillis: 900 });
     client.on('error', () => undefined);
     try {
       await client.connect();
@@ -89,7 +89,7 @@ test('the outage measured through a proxy matches what an independent client see
   const engine = { list: async () => [{ container: { name: member.container } }] } as unknown as Engine;
   const options = { access, run: 'r1', perSecond: 20, deadlineMs: 1000, most: 1000, engine };
   const ledger = await openLedgerThroughProxy('turnstile', options);
-  if (ledger === null) throw new Error('no way through');
+  if (ledger === null) throw new Error('no route through the proxy');
   onTestFinished(() => ledger.close());
   const stop = new AbortController();
   const theirs = runIndependentClient(proxy.port, stop.signal);

@@ -15,7 +15,7 @@ export const turnstile: System = {
   status: async () => ({ facts: () => [], columns: ['MEMBER'], cells: ({ name }) => [cell(name)] }),
   figures: [],
   probes: {},
-  operations: async () => ({ spares: () => 'nobody notices', breaks: () => null }),
+  operations: async () => ({ spares: () => 'clients are not affected', breaks: () => null }),
   writes: {
     through: 'patroni',
     ways: async (proxies, [direct]) =>
@@ -28,7 +28,7 @@ export const turnstile: System = {
         ? predictNoDowntime(behind.why)
         : predictionOf([
             predictionStep(behind.minMs, behind.boundMs, behind.why),
-            predictionStep(0, 3000, 'Turnstile looks every 3 s'),
+            predictionStep(0, 3000, 'Turnstile polls every 3 s'),
           ]),
   },
 };

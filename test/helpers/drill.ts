@@ -63,7 +63,7 @@ export function startDrill(args: readonly string[], timeoutMs = defaultTimeoutMs
       notifyListeners();
       const number = signal === null ? 0 : 128 + ({ SIGKILL: 9, SIGINT: 2, SIGTERM: 15 }[signal as string] ?? 0);
       const [report, ms] = [parseReport(stdout), performance.now() - begun];
-      if (report !== null) process.stdout.write(`${formatSummary(report)} ${Math.round(ms / 1000)} s in all\n`);
+      if (report !== null) process.stdout.write(`${formatSummary(report)} ${Math.round(ms / 1000)} s in total\n`);
       resolve({ code: code ?? number, report, stdout, stderr, ms });
     });
   });
@@ -84,10 +84,11 @@ export function startDrill(args: readonly string[], timeoutMs = defaultTimeoutMs
         };
         const checkOutput = () => {
           if (condition.test(stderr)) settle(resolve);
-          else if (ended) settle(() => reject(new Error(`it ended without saying ${condition}:\n${stderr}`)));
+          else if (ended) settle(() => reject(new Error(`the drill exited without printing ${condition}:\n${stderr}`)));
         };
         const timeoutTimer = setTimeout(
-          () => settle(() => reject(new Error(`not within ${withinMs} ms: ${condition} in\n${stderr}`))),
+          () =>
+            settle(() => reject(new Error(`timed out after ${withinMs} ms waiting for ${condition} in\n${stderr}`))),
           withinMs,
         );
         listeners.add(checkOutput);
@@ -123,7 +124,7 @@ function parseReport(text: string): DrillReport | null {
 
 export function resultOf(report: DrillReport, system: MeasuredSystem): SystemResult {
   const result = report.systems.find((one) => one.system === system);
-  if (result === undefined) throw new Error(`${report.drill} tells nothing of ${system}: ${report.why}`);
+  if (result === undefined) throw new Error(`${report.drill} has no result for ${system}: ${report.why}`);
   return result;
 }
 
@@ -133,7 +134,7 @@ function formatSummary({ drill: id, verdict, why, systems }: DrillReport): strin
     [
       `  ${system}: writable ${phases.writableMs} ms (predicted ${predicted.minMs}–${predicted.maxMs})`,
       `redundant ${phases.redundantMs}, outage ${outageMs}, lost ${writes.lost} of ${writes.acked}`,
-      `via old ${JSON.stringify(writes.viaOldPrimary)}, two primaries ${twoPrimariesMs}`,
+      `via old ${JSON.stringify(writes.viaOldPrimary)}, split brain ${twoPrimariesMs}`,
     ].join(', '),
   );
   return [`${id}: ${verdict}. ${why}`, ...lines].join('\n');

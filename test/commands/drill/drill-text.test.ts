@@ -5,6 +5,8 @@ import { bandLines } from '../../../source/commands/drill/drill-band.ts';
 import { historyText, repeatText } from '../../../source/commands/drill/drill-runs-text.ts';
 import { drillText } from '../../../source/commands/drill/drill-text.ts';
 import { combineRuns } from '../../../source/drills/repeat.ts';
+import { renderHtmlReport } from '../../../source/drills/report/report-html.ts';
+import { formatJunit } from '../../../source/drills/report/report-junit.ts';
 import type { DrillReport } from '../../../source/systems/kit/drills/types.ts';
 import type { TextOptions } from '../../../source/text/plain-table.ts';
 import * as reports from '../../helpers/drill-reports.ts';
@@ -23,38 +25,7 @@ const text = (report: DrillReport, options: Partial<TextOptions> = {}) =>
   drillText(report, { color: false, width: 80, ...options });
 
 test('a passed drill is formatted for 80 columns', () => {
-  const [head, system, events] = text(patroniLeaderKill).split('\n\n');
-  expect(head?.split('\n')).toEqual([
-    'PASSED  patroni-leader-kill · paws · 36.8 s',
-    '  patroni writable after 20.6 s (target 60 s, predicted 18–24 s), no',
-    '  acknowledged write lost.',
-    '  does        Kills the container of the Patroni leader (SIGKILL) and holds it',
-    '              down until another leads.',
-    '  fault       kill of patroni2, injected 2026-02-11 09:14:05.402 UTC',
-    '  healed      yes',
-  ]);
-  expect(system?.split('\n')).toEqual([
-    'patroni  writable after 20.6 s · 0 lost · patroni2 → patroni3',
-    '         ▲                                           DE  W               R',
-    '  ███████??▓×××××××××××××××××××××××××××××××××××××××××××××▓██████████████████████',
-    '                                 predicted 18–24 s ├─────────────┤',
-    '         0          5 s         10 s        15 s        20 s        25 s',
-    '  ▲ injected  D detected  E elected  W writable  R redundant',
-    '  █ acknowledged  × failed  ? indeterminate  ▓ some of each',
-    '  TIME       MEASURED  PREDICTED  TARGET',
-    '  detected     18.9 s',
-    '  elected      19.3 s',
-    '  writable     20.6 s    18–24 s    60 s',
-    '  redundant    27.5 s',
-    '  outage       20.7 s',
-    '  WRITES  ATTEMPTED  ACKED  FAILED  INDETERMINATE',
-    '  all           650    248     392             10',
-    '  read back   0 lost · 0 unexpected · 1 recovered (indeterminate, and there)',
-    '  durability  synchronous (ANY 1); synchronous_commit on; fsync on',
-    '  prediction  the lease of the dead leader has 18.0 to 20.0 s left (ttl 20 s,',
-    '              renewed every loop_wait 2 s); then a promotion of up to 4 s',
-  ]);
-  expect(events).toContain('\n    +18.912  etcd    leader key deleted: its lease has run out\n');
+  expect(text(patroniLeaderKill)).toMatchSnapshot();
 });
 
 test('data loss is shown with its count, the lost ids, the durability and the split-brain time', () => {
@@ -62,32 +33,28 @@ test('data loss is shown with its count, the lost ids, the durability and the sp
   expect(shown).toMatch(/^ {2}read back {3}187 lost · 0 unexpected/m);
   expect(shown).toMatch(/^ {2}lost {8}redisfailovermn7k2q-001076, acked by redis1 at \+0\.062 s$/m);
   expect(shown).toMatch(/^ +and 182 more$/m);
-  expect(shown).toMatch(/^ {2}two primaries +9\.6 s$/m);
+  expect(shown).toMatch(/^ {2}split brain +9\.6 s$/m);
   expect(shown).toMatch(/^ {2}old primary +204 +192 +12 +0$/m);
   expect(shown).toMatch(/^ {2}durability {2}asynchronous; appendfsync everysec/m);
 });
 
 test('data loss that could not be verified is shown as unknown, not as 0', () => {
-  expect(text(inconclusiveReport)).toMatch(/^patroni {2}writable after 21\.3 s · lost not known · patroni1 → \?$/m);
-  expect(text(inconclusiveReport)).toMatch(/^ {2}read back {3}nobody could/m);
+  const shown = text(inconclusiveReport);
+  expect(shown).toMatch(/^patroni .*21\.3 s · .*unknown · patroni1 → \?$/m);
+  expect(shown).toMatch(/^ {2}data loss \(RPO\) +unknown$/m);
+  expect(shown).toMatch(/^ {2}read back .*unknown$/m);
 });
 
 test('a drill that was not run shows the reason and no metrics', () => {
-  expect(text(notRunReport).split('\n')).toEqual([
-    'NOT RUN  etcd-leader-kill · paws · 312 ms',
-    '  etcd3 is missing: one more lost member would cost the quorum.',
-    '  does        Kills the container of the etcd leader (SIGKILL) and holds it down',
-    '              until another leads.',
-    '  fault       kill of etcd2, not injected',
-  ]);
+  expect(text(notRunReport)).toMatchSnapshot();
 });
 
 test('a failed drill shows each failure, any missed prediction, and how to heal', () => {
   const shown = text(failed);
   expect(shown).toMatch(/^FAILED /);
-  expect(shown).toMatch(/^ {2}failed {6}patroni: a new leader was expected, but patroni2 leads as before$/m);
+  expect(shown).toMatch(/^ {2}failed {6}patroni: .*71\.3 s.*\n {2}failed {6}patroni: .*patroni2/m);
   expect(shown).toMatch(/^ {2}writable .*outside the prediction$/m);
-  expect(shown).toContain('NO: paws-top heal undoes what is left');
+  expect(shown).toMatch(/^ {2}healed +NO.*paws-top heal/m);
 });
 
 test('the write timeline shows each kind of outcome, even if a slice is wider than a column', () => {
@@ -116,7 +83,7 @@ describe('lines', () => {
     ),
     repeated: (options) => repeatText(combineRuns('patroni-leader-kill', [...repeatedRunReports, failed]), options),
     history: (options) =>
-      historyText('cascade', { reports: [cascade, failed, notRunReport], notes: ['a file is left out.'] }, options),
+      historyText('cascade', { reports: [cascade, failed, notRunReport], notes: ['skipped a.json'] }, options),
   };
   test.each(Object.keys(texts))(
     'of %s fit 40, 60, 80 and 200 columns, and have the same text in colour and an ASCII form',
@@ -162,18 +129,26 @@ test('repeated runs show their verdicts and the minimum, median and maximum', ()
 test('the history starts with the comparison to earlier runs, followed by one row per run', () => {
   const shown = historyText(
     'patroni-leader-kill',
-    { reports: repeatedRunReports, notes: ['x.json is left out: it is damaged.'] },
+    { reports: repeatedRunReports, notes: ['skipped x.json: invalid JSON'] },
     { color: false, width: 80 },
   );
-  expect(shown).toMatch(
-    /^PASSED {2}patroni-leader-kill · paws · 5 runs · the newest last\n {2}patroni {5}writable after 20\.1 s, about the same; median of 4/,
-  );
-  expect(shown).toMatch(/^ {2}note {8}x\.json is left out: it is damaged\.$/m);
+  expect(shown).toMatchSnapshot();
   expect(shown.match(/^ {2}2026-02-11 .*$/gm)).toHaveLength(5);
 });
 
-test('a drill without history is reported as not run yet', () => {
-  expect(historyText('cascade', { reports: [], notes: [] }, { color: false, width: 80 })).toBe(
-    'cascade  was not run yet, as far as is known here',
-  );
+test('a drill without history is reported as having no saved runs', () => {
+  expect(historyText('cascade', { reports: [], notes: [] }, { color: false, width: 80 })).toMatchSnapshot();
+});
+
+test.each([
+  ['terminal', (report: DrillReport) => text(report)],
+  ['repeated', (report: DrillReport) => repeatText(combineRuns('x', [report, report]), { color: false, width: 80 })],
+  ['HTML', (report: DrillReport) => renderHtmlReport([report]).replace(/<footer>.*/s, '')],
+  ['JUnit', (report: DrillReport) => formatJunit([report])],
+])('the %s report labels downtime (RTO), data loss (RPO) and split brain', (_, render) => {
+  // Without `why`, which mentions the split brain too.
+  const shown = render({ ...redisFailover, why: '' });
+  expect(shown).toMatch(/downtime \(RTO\).*861 ms/i);
+  expect(shown).toMatch(/data loss \(RPO\).*187/i);
+  expect(shown).toMatch(/split brain.*9\.6 s/i);
 });

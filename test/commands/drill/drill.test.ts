@@ -11,11 +11,10 @@ import { redisFailover } from '../../helpers/drill-reports.ts';
 import { healthySnapshot } from '../../helpers/snapshots.ts';
 
 const snapshot = healthySnapshot();
-const seen: StackState = { snapshot, report: report(snapshot) };
+const state: StackState = { snapshot, report: report(snapshot) };
 const watch: DrillMonitor = {
-  latest: () => seen,
-  until: (fulfilled, ms) =>
-    new Promise((resolve) => (fulfilled(seen) ? resolve(seen) : setTimeout(() => resolve(null), ms))),
+  latest: () => state,
+  until: (isMet, ms) => new Promise((resolve) => (isMet(state) ? resolve(state) : setTimeout(() => resolve(null), ms))),
   refresh: async () => {},
   stop: async () => {},
 };
@@ -28,7 +27,7 @@ function drills(misses: (attempt: number) => boolean) {
     facts: () => emptyDrillFacts,
     async refresh() {
       attempts += 1;
-      if (misses(attempts)) throw new StackError('timeout', 'the engine has not answered within 5 s');
+      if (misses(attempts)) throw new StackError('timeout', 'the engine did not answer');
     },
     run: async () => redisFailover,
   };
@@ -58,5 +57,5 @@ test('an engine timeout between two drills is retried', async () => {
 test('an engine that stops responding ends the run, and the earlier results are still reported', async () => {
   const done = drills((attempt) => attempt > 1);
   await vi.advanceTimersByTimeAsync(130_000);
-  expect(await done).toMatchObject({ runs: [{}], broken: ['the engine has not answered within 5 s'] });
+  expect(await done).toMatchObject({ runs: [{}], broken: [{ code: 'timeout', text: 'the engine did not answer' }] });
 });

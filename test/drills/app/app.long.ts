@@ -53,7 +53,9 @@ test(
       const during = times.filter((at) => at >= Date.parse(startedAt) && at <= Date.parse(endedAt));
       const gap = Math.max(...during.map((at, index) => at - (during[index - 1] ?? at)));
       const [app] = apps;
-      process.stdout.write(`${drill}: out for ${app.outageMs} ms, by curl ${gap} ms, its own ${app.ownMs} ms\n`);
+      process.stdout.write(
+        `${drill}: downtime ${app.outageMs} ms (curl: ${gap} ms), ${app.ownMs} ms after the database\n`,
+      );
       expect(app).toMatchObject({ app: url, backMs: expect.any(Number) });
       maxDifferenceMs = Math.max(maxDifferenceMs, Math.abs(app.outageMs - gap));
     }
@@ -66,7 +68,8 @@ test('a drill is not run if the application is already unhealthy', async () => {
   const { code, report } = await startDrill(['etcd-move-leader', '--app', 'http://127.0.0.1:1/', '--yes', '--json'])
     .finished;
   expect(code).toBe(2);
-  expect(report?.why).toContain('http://127.0.0.1:1/ is not well before anything is broken: ECONNREFUSED');
+  expect(report?.codes).toEqual(['precondition.app-unhealthy']);
+  expect(report?.why).toMatch(/127\.0\.0\.1:1\/.*ECONNREFUSED/);
 });
 
 test('an application is checked as the flags specify, and the recording includes its result', async () => {
@@ -79,8 +82,8 @@ test('an application is checked as the flags specify, and the recording includes
   );
   expect(report.verdict, report.why).toBe('passed');
   const outcome = () =>
-    readRecordingSoFar(file).events.find(({ text }) => text.includes('patroni-switchover passed')) ?? null;
-  expect((await eventually(outcome, 20_000)).text).toContain(`${url} answered again after`);
+    readRecordingSoFar(file).events.find(({ code, text }) => code === 'drill.passed' && text.includes(url)) ?? null;
+  expect((await eventually(outcome, 20_000)).text).toMatch(/patroni-switchover.*\/students .* [\d.]+ s$/);
   expect(await eventually(() => readRecordingSoFar(file).drills.at(-1) ?? null, 20_000)).toMatchObject({
     apps: report.apps,
   });

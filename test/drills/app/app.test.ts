@@ -15,6 +15,7 @@ import { describeStrandedClients } from '../../../source/stack/stranded.ts';
 import type { LimitsBySystem } from '../../../source/systems/kit/drills/types.ts';
 import { patroniLeaderKill } from '../../helpers/drill-reports.ts';
 
+const timedOut = 'no answer within 1 s';
 const answers = (
   ...spans: readonly (readonly [fromMs: number, toMs: number, why: string | null])[]
 ): readonly AppCheckSample[] =>
@@ -22,7 +23,7 @@ const answers = (
     Array.from({ length: (to - from) / 100 }, (_, index) => ({
       at: from + index * 100,
       endedAt: from + index * 100 + 20,
-      why,
+      failure: why === null ? null : { code: why === timedOut ? 'app.timeout' : 'app.wrong-status', text: why },
     })),
   );
 const resultOf = (all: readonly AppCheckSample[], writableAt: number | null = 5_000) =>
@@ -39,10 +40,9 @@ test('an outage is the longest gap between good responses, and the part after da
     backMs: 7_020,
     ownMs: 3_020,
     why: 'HTTP 500',
+    code: 'app.wrong-status',
   });
-  expect(describeAppResult(result)).toBe(
-    'http://shop/ answered again after 7.0 s, 3.0 s after its databases took writes.',
-  );
+  expect(describeAppResult(result)).toMatchSnapshot();
 });
 
 test('an application that keeps responding has no outage, and one that never recovers fails the drill', () => {
@@ -50,10 +50,8 @@ test('an application that keeps responding has no outage, and one that never rec
   const lost = resultOf(answers([0, 1_000, null], [1_000, 9_000, 'ECONNREFUSED']));
   expect(lost).toMatchObject({ backMs: null, outageMs: null, why: 'ECONNREFUSED' });
   const report = withApps(patroniLeaderKill, [lost]);
-  expect([report.verdict, report.why]).toEqual([
-    'failed',
-    expect.stringMatching(/^http:\/\/shop\/ has not come back \(ECONNREFUSED\)\. /),
-  ]);
+  expect(report).toMatchObject({ verdict: 'failed', codes: ['drill.app-down'] });
+  expect(report.why).toMatch(/^http:\/\/shop\/ .*ECONNREFUSED/);
 });
 
 describe('an application that is failing when the drill ends', () => {
@@ -77,8 +75,8 @@ describe('an application that is failing when the drill ends', () => {
     });
     const history = historyText(report.drill, { reports: [report], notes: [] }, options);
     for (const text of [drillText(report, options), renderHtmlReport([report]), formatJunit([report]), history]) {
-      expect(text).toContain('came back after 2.0 s');
-      expect(text).not.toMatch(/never(?! sent)|has not come back/);
+      expect(text).toContain('recovered after 2.0 s');
+      expect(text).not.toMatch(/never(?! sent)|did not recover/);
     }
     expect(formatJunit([report])).toMatch(/<testcase name="http:..shop.".*\n *<failure/);
   });
@@ -88,7 +86,11 @@ describe('an application that is failing when the drill ends', () => {
     ['stopped', { isStopped: true }],
   ])('is excused, and the drill is inconclusive: %s', (excused, more) => {
     const report = withLimits(judged(relapse, more), { app: { failedPercent: 5 } } as LimitsBySystem);
-    expect(report).toMatchObject({ verdict: 'inconclusive', apps: [{ excused, backMs: 2_020 }] });
+    expect(report).toMatchObject({
+      verdict: 'inconclusive',
+      codes: ['drill.app-inconclusive'],
+      apps: [{ excused, backMs: 2_020 }],
+    });
     expect(formatJunit([report])).not.toContain('<failure');
   });
 
@@ -153,7 +155,7 @@ test('remedies match the observed symptoms, and appear in every report format wi
     );
   expect((await after(5_500, 'HTTP 500')).cures).toBeUndefined();
   expect((await after(9_000, 'HTTP 500')).cures?.map(({ of }) => of)).toEqual(['late']);
-  const hung = await after(9_000, 'no answer within 1 s');
+  const hung = await after(9_000, timedOut);
   const options = { color: false, ascii: false, width: 120 };
   for (const text of [renderHtmlReport([hung]), formatJunit([hung]), drillText(hung, options)]) {
     expect(text).toMatch(/tcp_user_timeout[\s\S]*libpq-connect\.html/);
@@ -169,26 +171,29 @@ test('an application is checked against the limits in a drill file', () => {
     resultOf(answers([0, 1_000, null], [1_000, 8_000, 'x'], [8_000, 12_000, null])),
   ]);
   expect(brokenLimits(limits, report)).toEqual([
-    'http://shop/: out for 7.1 s, at most 3 s were asked for',
-    'http://shop/: 58.3 % of its requests failed, at most 5 % were asked for',
+    { code: 'drill.limit-downtime', text: expect.stringMatching(/shop.* 7\.1 s.* 3 s$/) },
+    { code: 'drill.limit-failed-requests', text: expect.stringMatching(/shop.* 58\.3 %.* 5 %$/) },
+  ]);
+  expect(withLimits(report, limits).apps).toMatchObject([
+    { brokenLimitCodes: ['drill.limit-downtime', 'drill.limit-failed-requests'] },
   ]);
   expect(brokenLimits({ app: { outageMs: 30_000 } }, report)).toEqual([]);
-  expect(brokenLimits(limits, patroniLeaderKill)).toEqual(['no application was asked: name it under app']);
+  expect(brokenLimits(limits, patroniLeaderKill)).toMatchObject([{ code: 'drill.limit-not-measured' }]);
 });
 
 const fail = (what: string): never => {
   throw new Error(what);
 };
 test.each([
-  ['ftp://shop', 'the URL of an app begins with http:// or https://'],
-  [{ status: 200 }, 'an app needs a url or a command'],
-  [{ url: 'http://shop', method: 'GET /' }, 'the method of an app is a word'],
-  [{ url: 'http://shop', headers: { a: null } }, 'the header "a" of an app has no text'],
-  [{ url: 'http://shop', headers: { a: 'b\nc' } }, 'a header of an app is a name and one line'],
-  ['http://me:100%@shop', 'is written %25'],
-  [7, 'an app is a URL, or has the keys url or command'],
-])('%j is rejected with an explanation', (value, why) => {
-  expect(() => parseApps(value, fail)).toThrow(why);
+  ['ftp://shop', /http:.*https:/],
+  [{ status: 200 }, /requires.*url.*command/],
+  [{ url: 'http://shop', method: 'GET /' }, /method/],
+  [{ url: 'http://shop', headers: { a: null } }, /header "a"/],
+  [{ url: 'http://shop', headers: { a: 'b\nc' } }, /header.*one line/],
+  ['http://me:100%@shop', /%25/],
+  [7, /URL.*mapping/],
+])('%j is rejected with an explanation', (value, pattern) => {
+  expect(() => parseApps(value, fail)).toThrow(pattern);
 });
 
 const server = createServer((request, response) => {
@@ -197,27 +202,34 @@ const server = createServer((request, response) => {
   response.end(`${request.method} ${request.headers['x-shop'] ?? ''}`);
 });
 let base = '';
+let closedUrl = '';
 beforeAll(async () => {
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const closed = createServer();
+  await new Promise<void>((resolve) => closed.listen(0, '127.0.0.1', resolve));
+  closedUrl = `http://127.0.0.1:${(closed.address() as AddressInfo).port}/`;
+  await new Promise((resolve) => closed.close(resolve));
 });
 afterAll(() => void server.close());
 
-test.each<readonly [string, App | (() => App), string | null]>([
+const failure = (code: string, value: string) => ({ code, text: expect.stringContaining(value) });
+
+test.each<readonly [string, () => App, object | null]>([
   ['any status below 400', () => ({ url: `${base}/302` }), null],
-  ['another status', () => ({ url: `${base}/503` }), 'HTTP 503'],
-  ['the status that was named', () => ({ url: `${base}/503`, status: 503 }), null],
+  ['another status', () => ({ url: `${base}/503` }), failure('app.wrong-status', '503')],
+  ['the configured status', () => ({ url: `${base}/503`, status: 503 }), null],
   [
-    'what it is to say',
+    'the expected text',
     () => ({ url: `${base}/`, method: 'PUT', headers: { 'X-Shop': 'open' }, text: 'PUT open' }),
     null,
   ],
-  ['what it does not say', () => ({ url: `${base}/`, text: 'closed' }), 'without "closed"'],
-  ['silence', () => ({ url: `${base}/hangs` }), 'no answer within 0.3 s'],
-  ['nobody there', { url: 'http://127.0.0.1:1/' }, 'ECONNREFUSED'],
-  ['a command that is well', { command: 'true' }, null],
-  ['a command that is not', { command: 'exit 3' }, 'exit 3'],
-  ['a command that hangs', { command: 'sleep 5' }, 'not done within 0.3 s'],
-])('%s', async (_, app, why) => {
-  expect(await checkApp(typeof app === 'function' ? app() : app, 300)).toBe(why);
+  ['a missing text', () => ({ url: `${base}/`, text: 'closed' }), failure('app.text-missing', '"closed"')],
+  ['no response', () => ({ url: `${base}/hangs` }), failure('app.timeout', '0.3 s')],
+  ['a refused connection', () => ({ url: closedUrl }), failure('app.connection-failed', 'ECONNREFUSED')],
+  ['a successful command', () => ({ command: 'true' }), null],
+  ['a failing command', () => ({ command: 'exit 3' }), failure('app.command-failed', '3')],
+  ['a command that hangs', () => ({ command: 'sleep 5' }), failure('app.timeout', '0.3 s')],
+])('a health check handles %s', async (_, app, expected) => {
+  expect(await checkApp(app(), 300)).toEqual(expected);
 });

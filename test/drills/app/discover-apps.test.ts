@@ -8,23 +8,23 @@ import { container, healthySnapshot } from '../../helpers/snapshots.ts';
 
 /** Starts an application that returns 200 only for these paths, and records the requests it receives. */
 async function application(...healthyPaths: readonly string[]) {
-  const asked: string[] = [];
+  const requests: string[] = [];
   const server = createServer(({ method, url }, response) => {
-    asked.push(`${method} ${url}`);
+    requests.push(`${method} ${url}`);
     response.writeHead(healthyPaths.includes(url ?? '') ? 200 : 404).end(url === '/healthz' ? '{"status":"UP"}' : '');
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   onTestFinished(() => void server.close());
   const address = server.address();
-  return { asked, port: typeof address === 'object' && address !== null ? address.port : 0 };
+  return { requests, port: typeof address === 'object' && address !== null ? address.port : 0 };
 }
 
 test('the published ports of database clients are probed with GET only, until a health check path responds', async () => {
   const shop = await application('/healthz', '/');
   const site = await application('/');
   const silent = await application();
-  const stranger = await application('/');
-  const ports = { shop, site, silent, stranger };
+  const unrelated = await application('/');
+  const ports = { shop, site, silent, unrelated };
   const snapshot = healthySnapshot();
   const [database] = snapshot.patroni ?? [];
   const names = Object.keys(ports) as (keyof typeof ports)[];
@@ -39,7 +39,7 @@ test('the published ports of database clients are probed with GET only, until a 
         ports: [{ port: 80, hostIp: '0.0.0.0', hostPort: ports[name].port }],
       })) as unknown as readonly ContainerDetails[],
     peers: async ({ id }: { readonly id: string }) =>
-      id === container('stranger', null).id ? ['192.0.2.1:443'] : [database?.aliases[0] ?? ''],
+      id === container('unrelated', null).id ? ['192.0.2.1:443'] : [database?.aliases[0] ?? ''],
   } as unknown as Engine;
   const state = stateFromSnapshot({
     ...snapshot,
@@ -49,6 +49,6 @@ test('the published ports of database clients are probed with GET only, until a 
     { url: `http://127.0.0.1:${shop.port}/healthz`, text: '"status":"UP"', found: true },
     { url: `http://127.0.0.1:${site.port}/`, found: true },
   ]);
-  expect(shop.asked).toEqual(['GET /health', 'GET /healthz']);
-  expect(stranger.asked).toEqual([]);
+  expect(shop.requests).toEqual(['GET /health', 'GET /healthz']);
+  expect(unrelated.requests).toEqual([]);
 });

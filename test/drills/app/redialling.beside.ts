@@ -53,5 +53,5 @@ test("a drill's report names a client that connects only briefly, with the advic
     await withStrandedClients({ ...patroniLeaderKill, systems, apps: [app] }, state, dependencies),
   );
   expect(result.stranded).toMatchObject([{ client, member: 'patroni2' }]);
-  expect(result.cures?.[0]?.text).toMatch(/^node-postgres takes only one host/);
+  expect(result.cures?.[0]?.text).toMatch(/^node-postgres /);
 }, 60_000);

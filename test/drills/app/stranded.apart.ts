@@ -67,15 +67,15 @@ postgresql:
 function program(...args: readonly string[]) {
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill());
-  let said = '';
+  let output = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
-    said += text;
+    output += text;
   });
-  return { child, name: `node (pid ${child.pid})`, said: async () => said };
+  return { child, name: `node (pid ${child.pid})`, output: async () => output };
 }
-const container = (name: string) => ({ name, said: () => stack.compose('logs', '--no-log-prefix', name) });
-const connectedAt = async ({ said }: ReturnType<typeof container>): Promise<number> =>
-  Number((await said()).match(/\d{13}/g)?.at(-1));
+const container = (name: string) => ({ name, output: () => stack.compose('logs', '--no-log-prefix', name) });
+const connectedAt = async ({ output }: ReturnType<typeof container>): Promise<number> =>
+  Number((await output()).match(/\d{13}/g)?.at(-1));
 
 test('after each leader change, exactly the stranded clients are reported within 3 s', {
   timeout: 60_000 + drills * 120_000,
@@ -89,10 +89,10 @@ test('after each leader change, exactly the stranded clients are reported within
   const keepers = [container('keeps'), keeper];
   const fixed = { pg1: program(variant, 'fixed', first), pg2: program(variant, 'fixed', second) };
   const watcher = program(cli, 'events', '--follow', '--json', '--project', project);
-  const eventsContaining = async (args: string, since: number) =>
-    (await watcher.said())
+  const eventsWithCode = async (code: string, since: number) =>
+    (await watcher.output())
       .split('\n')
-      .filter((line) => line.includes(args))
+      .filter((line) => line.includes(`"code":"${code}"`))
       .map((line) => JSON.parse(line) as { readonly at: string | number; readonly subject: string })
       .map(({ at, subject }) => ({ at: new Date(at).getTime(), subject }))
       .filter(({ at }) => at >= since);
@@ -124,8 +124,8 @@ test('after each leader change, exactly the stranded clients are reported within
 
     const injectedAt = Date.parse(report.injectedAt ?? '');
     const writableAt = injectedAt + Number(report.systems[0]?.phases.writableMs);
-    const named = await eventsContaining(' still has ', injectedAt);
-    expect(new Set(named.map(({ subject }) => subject)), await watcher.said()).toEqual(
+    const named = await eventsWithCode('client.stranded', injectedAt);
+    expect(new Set(named.map(({ subject }) => subject)), await watcher.output()).toEqual(
       new Set(strandedClients.map(({ name }) => name)),
     );
     // A client pinned to one member has no connection until that member is back.
@@ -135,13 +135,13 @@ test('after each leader change, exactly the stranded clients are reported within
           Number(named.find(({ subject }) => subject === one.name)?.at) - Math.max(writableAt, await connectedAt(one)),
       ),
     );
-    process.stdout.write(`${drill} of ${member}: named after ${took.join(', ')} ms\n`);
+    process.stdout.write(`${drill} of ${member}: reported after ${took.join(', ')} ms\n`);
     slowestMs = Math.max(slowestMs, ...took);
 
     fixedAt = Date.now();
     keeper.child.kill('SIGHUP');
     await stack.compose('exec', 'keeps', 'node', '-e', 'process.kill(1, "SIGHUP")');
-    await eventually(async () => (await eventsContaining('no longer holds on', fixedAt)).length === 2 || null, 15_000);
+    await eventually(async () => (await eventsWithCode('client.recovered', fixedAt)).length === 2 || null, 15_000);
   }
   expectWithinMs(slowestMs, 3_000);
 });

@@ -33,7 +33,7 @@ const strandedWith = (...peers: string[]) => {
     ...accessTo(1, 'patroni'),
     member: { ...member, system: 'patroni' as const },
   }));
-  const engine = { peers: async () => peers, logs: () => Promise.reject(new Error('no log is read for that')) };
+  const engine = { peers: async () => peers, logs: () => Promise.reject(new Error('the log must not be read')) };
   return createStrandedClientFinder().stranded([{ system: 'patroni', from: 'patroni2', to: 'patroni3', ways: [] }], {
     engine,
     snapshot,
@@ -47,10 +47,11 @@ test('a client connected only to the former leader is reported, but not one that
   expect(stranded).toEqual([
     { client: 'backend', system: 'patroni', connections: 2, member: 'patroni2', leader: 'patroni3' },
   ]);
-  const message = 'backend still has 2 connections to patroni2, and none to patroni3, which leads';
+  const message = expect.stringMatching(/^backend .* 2 .*patroni2.*patroni3/);
   expect(describeStrandedClients(stranded)).toEqual([message]);
   const verdict = report({ ...snapshot, stranded }).verdict;
-  expect(verdict).toEqual({ level: 'ok', reasons: [{ system: 'patroni', level: 'ok', text: message }] });
+  const reason = { code: 'patroni.stranded-client', system: 'patroni', level: 'ok', text: message };
+  expect(verdict).toMatchObject({ level: 'ok', reasons: [reason] });
   expect(await strandedWith(`${before}:5432`, `${after}:5432`)).toEqual([]);
   expect(await strandedWith(`${after}:5432`)).toEqual([]);
   expect(await strandedWith()).toEqual([]);

@@ -51,7 +51,7 @@ function target(name: keyof typeof ids): DrillTarget {
   return { name, system: 'redis', container: `paws-top-faults-${name}`, containerId: ids[name] };
 }
 
-/** Injects a fault, after checking that an early undo does nothing. `mend` undoes it and checks that a second undo does nothing. */
+/** Injects a fault, after checking that an early undo does nothing. `heal` undoes it and checks that a second undo does nothing. */
 async function injectFault(fault: Fault, name: keyof typeof ids = 'victim') {
   const { undo, inject } = await prepareFault(fault, target(name), context);
   const undoAll = async () => {
@@ -70,7 +70,7 @@ async function injectFault(fault: Fault, name: keyof typeof ids = 'victim') {
   expect(at).toBeGreaterThanOrEqual(before);
   expect(at).toBeLessThanOrEqual(Date.now());
   return {
-    mend: async () => {
+    heal: async () => {
       const messages = await undoAll();
       expect(await undoAll()).toEqual(nothing);
       return messages;
@@ -84,25 +84,25 @@ const waitForPong = async (name: (typeof names)[number], via?: string) =>
   eventually(async () => ((await ask(name, 'ping', via)) === 'pong' ? true : null), 5_000);
 
 test.each(['kill', 'stop'] as const)('%s refuses connections until it is undone', async (kind) => {
-  const { mend } = await injectFault({ kind });
+  const { heal } = await injectFault({ kind });
   expect(await state('victim')).toBe('exited');
   expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
-  expect(await mend()).toEqual(['victim started']);
+  expect(await heal()).toEqual(['victim started']);
   await waitForPong('victim');
 });
 
 test('restart starts a new process and leaves nothing to undo', async () => {
   const before = await startedAt('victim');
-  const { mend } = await injectFault({ kind: 'restart' });
+  const { heal } = await injectFault({ kind: 'restart' });
   expect(await startedAt('victim')).toBeGreaterThan(before ?? Number.POSITIVE_INFINITY);
-  expect(await mend()).toEqual([null]);
+  expect(await heal()).toEqual([null]);
   await waitForPong('victim');
 });
 
 test('pause accepts connections but answers no requests', async () => {
-  const { mend } = await injectFault({ kind: 'pause' });
+  const { heal } = await injectFault({ kind: 'pause' });
   expect(await ask('victim', 'ping')).toBe('no answer');
-  expect(await mend()).toEqual(['victim unpaused']);
+  expect(await heal()).toEqual(['victim unpaused']);
   await waitForPong('victim');
 });
 
@@ -119,19 +119,22 @@ test('crash kills postgres but not its container', async () => {
       return exitCode === 0 && ready.output === '1\n' ? Number(output) : null;
     }, 30_000);
   const [before, since] = [await postmaster(), await startedAt('postgres')];
-  const { mend } = await injectFault({ kind: 'crash' }, 'postgres');
+  const { heal } = await injectFault({ kind: 'crash' }, 'postgres');
   const after = await eventually(async () => {
     const now = await postmaster();
     return now === before ? null : now;
   }, 30_000);
   expect(after).not.toBe(before);
   expect(await startedAt('postgres')).toBe(since);
-  expect(await mend()).toEqual([null]);
+  expect(await heal()).toEqual([null]);
 });
 
 test('crash fails with an explanation in a container without postgres', async () => {
   const { inject } = await prepareFault({ kind: 'crash' }, target('victim'), context);
-  await expect(inject()).rejects.toThrow('the postgres process of victim could not be killed: there is none');
+  await expect(inject()).rejects.toMatchObject({
+    code: 'rejected.kill-failed',
+    message: expect.stringMatching(/victim.*not found/),
+  });
 });
 
 test('partition blocks member traffic in both directions, including open connections, but not the host or other containers', async () => {
@@ -145,7 +148,7 @@ test('partition blocks member traffic in both directions, including open connect
     other.close();
   });
   expect([await openConnection.ask('ping'), await other.ask('ping')]).toEqual(['pong', 'pong']);
-  const { mend } = await injectFault({ kind: 'partition', from: 'all' });
+  const { heal } = await injectFault({ kind: 'partition', from: 'all' });
   expect(
     await Promise.all([
       openConnection.ask('ping'),
@@ -157,35 +160,35 @@ test('partition blocks member traffic in both directions, including open connect
       ask('peer', 'ping', 'bystander'),
     ]),
   ).toEqual(['no answer', 'no answer', 'no answer', 'pong', 'pong', 'pong', 'pong']);
-  expect(await mend()).toEqual(['victim: network rules removed']);
+  expect(await heal()).toEqual(['victim: network rules removed']);
   expect([await ask('peer', 'ping', 'victim'), await ask('victim', 'ping', 'peer')]).toEqual(['pong', 'pong']);
 });
 
 test('isolate disconnects the network, and the undo restores the address, aliases and published port', async () => {
   const before = await engine.control.networksOf(ids.victim);
   expect(before).toMatchObject([{ ipv4: addressOf('victim'), aliases: ['victim-one', 'victim-two'] }]);
-  const { mend } = await injectFault({ kind: 'isolate' });
+  const { heal } = await injectFault({ kind: 'isolate' });
   expect(await engine.control.networksOf(ids.victim)).toEqual([]);
   expect(await ask('victim', 'ping')).toBe('ECONNREFUSED');
   expect(await ask('peer', 'ping', 'victim')).not.toBe('pong');
-  expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
+  expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
   expect(await engine.control.networksOf(ids.victim)).toEqual(before);
   await waitForPong('victim');
   for (const via of [addressOf('victim'), 'victim-one', 'victim-two']) await waitForPong('peer', via);
 });
 
 test('the undo corrects a container that was reconnected with another address and no aliases', async () => {
-  const { mend } = await injectFault({ kind: 'isolate' });
+  const { heal } = await injectFault({ kind: 'isolate' });
   const wrong = { network: 'paws-top-faults', ipv4: '10.213.78.99', ipv6: null, aliases: [], links: [] };
   await engine.control.connect(ids.victim, wrong);
-  expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
+  expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
   await waitForPong('peer', 'victim-two');
 });
 
 test('the undo reconnects a container that has exited meanwhile, but does not start it', async () => {
-  const { mend } = await injectFault({ kind: 'isolate' });
+  const { heal } = await injectFault({ kind: 'isolate' });
   await engine.control.kill(ids.victim);
-  expect(await mend()).toEqual([`victim back on network paws-top-faults with ${addressOf('victim')}`]);
+  expect(await heal()).toEqual([`victim reconnected to network paws-top-faults with ${addressOf('victim')}`]);
   expect(await state('victim')).toBe('exited');
   await engine.control.start(ids.victim);
   await waitForPong('peer', 'victim-one');
@@ -195,11 +198,11 @@ test('with 50 % packet loss in each direction, about a quarter of the requests a
   const share = async () => Number(await ask('peer', `datagrams ${addressOf('victim')} 1000`, undefined, 5_000)) / 1000;
   const waitForNoLoss = () => eventually(async () => ((await share()) === 1 ? true : null), 20_000);
   await waitForNoLoss();
-  const { mend } = await injectFault({ kind: 'loss', percent: 50 });
+  const { heal } = await injectFault({ kind: 'loss', percent: 50 });
   const left = await share();
   expect(left).toBeGreaterThan(0.18); // five standard deviations
   expect(left).toBeLessThan(0.32);
-  expect(await mend()).toEqual(['victim: network rules removed']);
+  expect(await heal()).toEqual(['victim: network rules removed']);
   await waitForNoLoss();
 });
 
@@ -211,20 +214,20 @@ test('at a rate of 256 kbit/s, 64 KiB take about two seconds', async () => {
   };
   const quick = () => eventually(async () => ((await took()) < 500 ? true : null), 20_000);
   await quick();
-  const { mend } = await injectFault({ kind: 'rate', kbit: 256 });
+  const { heal } = await injectFault({ kind: 'rate', kbit: 256 });
   const slow = await took();
   expect(slow).toBeGreaterThan(1_700);
   expectWithinMs(slow, 6_000);
-  expect(await mend()).toEqual(['victim: network rules removed']);
+  expect(await heal()).toEqual(['victim: network rules removed']);
   await quick();
 });
 
 test('rate and loss at once are both undone', async () => {
-  const { mend } = await injectFault({ kind: 'rate', kbit: 100_000 });
+  const { heal } = await injectFault({ kind: 'rate', kbit: 100_000 });
   const { inject } = await prepareFault({ kind: 'loss', percent: 100 }, target('victim'), context);
   await inject();
   expect(await ask('peer', 'ping', 'victim')).toBe('no answer');
-  expect(await mend()).toEqual(['victim: network rules removed']);
+  expect(await heal()).toEqual(['victim: network rules removed']);
   expect(await ask('peer', 'ping', 'victim')).toBe('pong');
 });
 
@@ -232,23 +235,23 @@ test('delay adds latency if the kernel has netem, and is otherwise rejected with
   const can = await hasNetem(engine.control, ids.victim, project);
   const fault: Fault = { kind: 'delay', ms: 200, jitterMs: 10 };
   if (!can) {
-    await expect(injectFault(fault)).rejects.toThrow("the engine's kernel cannot delay packets: it has no sch_netem");
+    await expect(injectFault(fault)).rejects.toMatchObject({ code: 'precondition.no-netem' });
   } else {
-    const { mend } = await injectFault(fault);
+    const { heal } = await injectFault(fault);
     const begun = performance.now();
     expect(await ask('peer', 'ping', 'victim', 3_000)).toBe('pong');
     expect(performance.now() - begun).toBeGreaterThan(180);
-    expect(await mend()).toEqual(['victim: network rules removed']);
+    expect(await heal()).toEqual(['victim: network rules removed']);
   }
   const links = await engine.control.command(ids.victim, ['ls', '/sys/class/net']);
   expect(links.output.split('\n').filter((name) => /^(eth|lo|paws)/.test(name))).toEqual(['eth0', 'lo']);
 });
 
 test('network rules disappear when the container restarts, leaving nothing to undo', async () => {
-  const { mend } = await injectFault({ kind: 'partition', from: ['redis'] });
+  const { heal } = await injectFault({ kind: 'partition', from: ['redis'] });
   await engine.control.restart(ids.victim);
   await waitForPong('peer', 'victim');
-  expect(await mend()).toEqual([null]);
+  expect(await heal()).toEqual([null]);
 });
 
 test('network faults are refused for a container on the host’s network', async () => {
@@ -257,9 +260,13 @@ test('network faults are refused for a container on the host’s network', async
     { kind: 'partition', from: 'all' },
     { kind: 'isolate' },
   ] as const) {
-    await expect(prepareFault(fault, target('onHost'), context)).rejects.toMatchObject({ kind: 'precondition' });
+    await expect(prepareFault(fault, target('onHost'), context)).rejects.toMatchObject({
+      code: 'precondition.no-own-network',
+    });
   }
-  expect(await hasNetem({ ...engine.control, runBeside: () => expect.fail('there') }, ids.onHost, project)).toBe(false);
+  expect(await hasNetem({ ...engine.control, runBeside: () => expect.fail('unused') }, ids.onHost, project)).toBe(
+    false,
+  );
 });
 
 test('a helper container returns its output and exit code, and is removed afterwards', async () => {

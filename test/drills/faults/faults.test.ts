@@ -21,6 +21,7 @@ const stack = [
 const member = (name: string, system: SystemName) => ({
   member: { name, system, container: `paws-${name}-1`, aliases: [] },
 });
+const error = (code: string, values: RegExp) => ({ code, message: expect.stringMatching(values) });
 const target: DrillTarget = {
   name: 'patroni1',
   system: 'patroni',
@@ -30,11 +31,11 @@ const target: DrillTarget = {
 
 async function prepared(
   fault: Fault,
-  given: { all?: readonly ContainerDetails[]; parts?: Partial<ContainerControl>; ground?: Partial<FaultContext> } = {},
+  given: { all?: readonly ContainerDetails[]; parts?: Partial<ContainerControl>; context?: Partial<FaultContext> } = {},
 ) {
   const { control, calls } = fakeControl(given.parts);
   const engine = await fakeEngine(given.all ?? stack, control).connect();
-  const ground: FaultContext = {
+  const context: FaultContext = {
     engine,
     project: 'paws',
     access: [
@@ -44,9 +45,9 @@ async function prepared(
       member('patroni2', 'patroni'),
     ],
     requests: bindRequestFaults({ engine, access: [], seen: {} as StackState, note: () => {} }),
-    ...given.ground,
+    ...given.context,
   };
-  return { ...(await prepareFault(fault, target, ground)), calls };
+  return { ...(await prepareFault(fault, target, context)), calls };
 }
 
 /** Returns the script that a network fault would run. */
@@ -115,21 +116,24 @@ test.each([
   { kind: 'rate', kbit: 0 },
   { kind: 'delay', ms: -1, jitterMs: 0 },
 ] as const)('%o is refused', async (fault) => {
-  await expect(prepared(fault)).rejects.toMatchObject({ kind: 'usage' });
+  await expect(prepared(fault)).rejects.toMatchObject({ code: 'usage.out-of-range' });
 });
 
 test('a fault that is impossible now is rejected during preparation', async () => {
   const stopped = stack.map((one) => (one.container.id === 'patroni1' ? details('patroni1', 'exited') : one));
-  await expect(prepared({ kind: 'kill' }, { all: stopped })).rejects.toThrow('patroni1 does not run (exited)');
-  await expect(prepared({ kind: 'kill' }, { all: [] })).rejects.toThrow('patroni1 does not run (missing)');
+  const notRunning = 'precondition.container-not-running';
+  await expect(prepared({ kind: 'kill' }, { all: stopped })).rejects.toMatchObject(
+    error(notRunning, /patroni1.*exited/),
+  );
+  await expect(prepared({ kind: 'kill' }, { all: [] })).rejects.toMatchObject(error(notRunning, /patroni1.*missing/));
   const onHost = [{ ...details('patroni1'), networks: [{ name: 'host', address: null, aliases: [] }] }];
   const alone = [on('patroni1', '172.28.2.1')];
-  const loss: Fault = { kind: 'loss', percent: 5 };
-  await expect(prepared(loss, { all: onHost })).rejects.toThrow('patroni1 has no network of its own');
-  await expect(prepared({ kind: 'partition', from: 'all' }, { all: alone })).rejects.toThrow(
-    'nobody to cut patroni1 from',
+  const noNetwork = error('precondition.no-own-network', /patroni1/);
+  await expect(prepared({ kind: 'loss', percent: 5 }, { all: onHost })).rejects.toMatchObject(noNetwork);
+  await expect(prepared({ kind: 'partition', from: 'all' }, { all: alone })).rejects.toMatchObject(
+    error('precondition.no-peers', /patroni1/),
   );
-  await expect(prepared({ kind: 'isolate' })).rejects.toThrow('patroni1 has no network that it could be taken off');
+  await expect(prepared({ kind: 'isolate' })).rejects.toMatchObject(noNetwork);
 });
 
 test('a helper failure is reported with its last line of output', async () => {
@@ -140,11 +144,13 @@ test('a helper failure is reported with its last line of output', async () => {
     );
     return inject();
   };
-  await expect(failing('x\nError: Exclusivity flag on.\n')).rejects.toThrow(
-    'the network of patroni1 could not be changed: Error: Exclusivity flag on.',
+  await expect(failing('x\nError: Exclusivity flag on.\n')).rejects.toMatchObject(
+    error('rejected.network-fault', /patroni1: Error: Exclusivity flag on\.$/),
   );
   await expect(failing('')).rejects.toThrow('exit code 1');
-  await expect(failing('Error: Specified qdisc kind is unknown.\n')).rejects.toMatchObject({ kind: 'precondition' });
+  await expect(failing('Error: Specified qdisc kind is unknown.\n')).rejects.toMatchObject({
+    code: 'precondition.no-netem',
+  });
 });
 
 test('a crash is attempted as the container’s user, then as root', async () => {
@@ -174,9 +180,9 @@ test('leadership changes are delegated to each system, and their undo steps are 
     'patroni-switchover': { run: async ({ name }: DrillTarget) => calls.push(`from ${name}`) },
     'redis-switchover': { undo: async () => [undo], run: async () => calls.push('redis') },
   };
-  const first = await prepared({ kind: 'patroni-switchover' }, { ground: { requests } });
+  const first = await prepared({ kind: 'patroni-switchover' }, { context: { requests } });
   expect(first.undo).toEqual([]);
-  const second = await prepared({ kind: 'redis-switchover' }, { ground: { requests } });
+  const second = await prepared({ kind: 'redis-switchover' }, { context: { requests } });
   expect(second.undo).toEqual([undo]);
   expect(calls).toEqual([]);
   await first.inject();

@@ -107,19 +107,19 @@ test('a rejected injection undoes the other faults, and the drill is not reporte
   expect(drill.calls).toContain('start redis1');
   expect(await drill.left()).toEqual([]);
   const end = (healed: boolean) =>
-    buildAbortedReport(drill.plan, 'shop', drill.recorder, { why: 'no cgroup freezer', healed });
+    buildAbortedReport({ ...drill, stack: 'shop' }, { code: 'rejected', text: 'no cgroup freezer' }, healed);
   expect(end(true)).toMatchObject({ verdict: 'inconclusive', healed: true, injectedAt: expect.any(String) });
-  expect(end(false)).toMatchObject({ verdict: 'failed', healed: false, why: /^Not everything is healed/ });
+  expect(end(false)).toMatchObject({ verdict: 'failed', healed: false, codes: ['drill.not-healed', 'rejected'] });
 });
 
 test('an injection that timed out is waited for before its journal entry is removed', async () => {
   const drill = await drillWith(['pause'], {
     pause: async () => {
       setTimeout(() => drill.engines.put(details('redis1', 'paused')), 1_000);
-      throw new StackError('timeout', 'the engine has not answered (pause container) within 10 s');
+      throw new StackError('timeout', 'pause container: the engine did not answer');
     },
   });
-  await expect(drill.begin()).rejects.toThrow('has not answered');
+  await expect(drill.begin()).rejects.toMatchObject({ code: 'timeout' });
   expect(drill.calls).toContain('unpause redis1');
   expect(await drill.left()).toEqual([]);
 });

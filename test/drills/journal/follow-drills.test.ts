@@ -10,10 +10,11 @@ import { entryWith, tempStateEnv } from '../journal-entries.ts';
 
 let env: NodeJS.ProcessEnv;
 let events: EventInput[];
-const texts = () => events.map(({ text }) => text);
+const summaries = () => events.map(({ code, text }) => [code, text]);
+const event = (code: string, values: RegExp) => [code, expect.stringMatching(values)];
 const journal = () => openJournal({ env, project: 'shop' });
 const write = (parts: Partial<JournalEntry>) => journal().write(entryWith({ createdAt: Date.now(), ...parts }));
-const ledgers = { id: 'l', what: 'rows and keys of the ledgers' };
+const ledgers = { id: 'l', what: 'test writes' };
 const cleaning = [{ op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r' }] as const;
 const now = () => new Date().toISOString();
 
@@ -29,7 +30,7 @@ function follow(): void {
     env,
     project,
     log: openFaultLog(env, project),
-    tell: (event) => events.push(event),
+    tell: (one) => events.push(one),
     systemOf: (member) => (member.startsWith('redis') ? 'redis' : null),
     everyMs: 10,
   });
@@ -41,7 +42,9 @@ test('another process’s drill emits its start, the faults that the engine does
   await write({ drill: 'redis-master-partition', ...ledgers, undo: cleaning });
   const undo = [{ op: 'clear-network', container: 'c1', name: 'redis1' }] as const;
   await write({ id: 'f', drill: 'redis-master-partition', what: 'partition: redis1', undo });
-  await expect.poll(() => texts()).toEqual(['drill redis-master-partition begins', 'partition of redis1']);
+  await expect
+    .poll(() => summaries())
+    .toEqual([event('drill.started', /redis-master-partition/), event('drill.fault-injected', /partition.*redis1/)]);
   expect(events[1]).toMatchObject({
     source: 'paws-top',
     system: 'redis',
@@ -55,25 +58,28 @@ test('another process’s drill emits its start, the faults that the engine does
   await expect.poll(() => events).toHaveLength(3);
   expect(events[2]).toMatchObject({
     level: 'good',
-    text: expect.stringMatching(
-      /^drill patroni-leader-kill passed: writable after [\d.]+ s, redundant after [\d.]+ s, \d+ lost$/,
-    ),
+    code: 'drill.passed',
   });
+  expect(events[2]?.text).toMatchSnapshot();
 });
 
 test('faults that the engine reports are skipped, and each drill report is emitted once', async () => {
   follow();
   await write({ ...ledgers, undo: cleaning });
   await write({ id: 'k', what: 'kill: redis1', undo: [{ op: 'start', container: 'c1', name: 'redis1' }] });
-  await expect.poll(() => texts()).toEqual(['drill patroni-leader-pause begins']);
+  await expect.poll(() => summaries()).toEqual([event('drill.started', /patroni-leader-pause/)]);
   await journal().remove('k');
   await journal().remove('l');
   await saveDrillReport(env, 'shop', { ...cascade, startedAt: now(), endedAt: now() });
   await expect.poll(() => events).toHaveLength(2);
-  expect(texts()[1]).toMatch(/^drill cascade passed: .*patroni writable after .* · /);
+  expect(summaries()[1]).toEqual(event('drill.passed', /cascade.*patroni .*27\.1 s.* · redis .*3\.3 s/));
   await saveDrillReport(env, 'shop', { ...notRunReport, startedAt: now(), endedAt: now() });
   await expect.poll(() => events).toHaveLength(3);
-  expect(events[2]).toMatchObject({ level: 'info', text: expect.stringMatching(/was not run: /) });
+  expect(events[2]).toMatchObject({
+    level: 'info',
+    code: 'drill.not-run',
+    text: expect.stringContaining(notRunReport.why),
+  });
 });
 
 test('another process’s action is marked as a cause until it ends, and this process’s actions are skipped', async () => {
@@ -81,11 +87,13 @@ test('another process’s action is marked as a cause until it ends, and this pr
   const ownedBy = (pid: number) => ({ drill: 'action', undo: [], owner: { pid, startedAt: 'now' } });
   await write({ id: 'a', what: 'change of profile to minimal', ...ownedBy(process.ppid) });
   await write({ id: 'b', what: 'planned switchover to redis2', ...ownedBy(process.pid) });
-  await expect.poll(() => texts()).toEqual(['change of profile to minimal']);
+  await expect.poll(() => summaries()).toEqual([['action.started', 'change of profile to minimal']]);
   expect(events[0]).toMatchObject({ mark: 'cause', system: null, by: 'action change of profile to minimal' });
   await journal().remove('a');
   await journal().remove('b');
-  await expect.poll(() => texts().slice(1)).toEqual(['change of profile to minimal is over']);
+  await expect
+    .poll(() => events.slice(1))
+    .toMatchObject([{ code: 'action.ended', ends: 'change of profile to minimal' }]);
   expect(events[1]).not.toHaveProperty('mark');
 });
 
@@ -93,5 +101,5 @@ test('journal entries from before the start are ignored', async () => {
   await write({ createdAt: Date.now() - 60_000, ...ledgers, undo: cleaning });
   follow();
   await write({ id: 'n', drill: 'cascade', ...{ what: ledgers.what }, undo: cleaning });
-  await expect.poll(() => texts()).toEqual(['drill cascade begins']);
+  await expect.poll(() => summaries()).toEqual([event('drill.started', /cascade/)]);
 });

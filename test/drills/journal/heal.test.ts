@@ -20,7 +20,7 @@ async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOp
   const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   for (const entry of entries) await journal.write(entry);
-  const said: string[] = [];
+  const logged: string[] = [];
   const hosts: (string | null)[] = [];
   const options: HealOptions = {
     env,
@@ -29,14 +29,14 @@ async function journalOf(entries: readonly JournalEntry[], parts: Partial<HealOp
     now: () => 1_000_000,
     connect: async (host) => {
       hosts.push(host);
-      return engineAt(host ?? 'unix:///usual');
+      return engineAt(host ?? 'unix:///default');
     },
     mend: async (undo) => `${undo.name}: ${undo.op}`,
-    say: (message) => said.push(message),
+    say: (message) => logged.push(message),
     ...parts,
   };
   const left = async () => (await journal.list()).entries.map(({ id }) => id);
-  return { env, journal, said, hosts, options, left, heal: () => healJournals(options) };
+  return { env, journal, logged, hosts, options, left, heal: () => healJournals(options) };
 }
 
 async function engineAt(address: string): Promise<Engine> {
@@ -44,36 +44,36 @@ async function engineAt(address: string): Promise<Engine> {
 }
 
 test('all undo steps are applied and reported, newest entry first, leaving the journal empty', async () => {
-  const { heal, said, left, hosts } = await journalOf([
+  const { heal, logged, left, hosts } = await journalOf([
     entryWith({ id: 'a', createdAt: 1, undo: [start('etcd1'), unpause('etcd1')] }),
     entryWith({ id: 'b', createdAt: 2, undo: [unpause('redis1')] }),
   ]);
   expect(await heal()).toBe(2);
-  expect(said).toEqual(['redis1: unpause', 'etcd1: start', 'etcd1: unpause']);
+  expect(logged).toEqual(['redis1: unpause', 'etcd1: start', 'etcd1: unpause']);
   expect(await left()).toEqual([]);
   expect(hosts).toEqual([null]);
   expect(await heal()).toBe(0);
-  expect(said).toHaveLength(3);
+  expect(logged).toHaveLength(3);
   expect(hosts).toEqual([null]);
 });
 
 test('an entry with nothing to undo is removed silently', async () => {
-  const { heal, said, left } = await journalOf([entryWith({})], { mend: async () => null });
+  const { heal, logged, left } = await journalOf([entryWith({})], { mend: async () => null });
   expect(await heal()).toBe(1);
-  expect(said).toEqual([]);
+  expect(logged).toEqual([]);
   expect(await left()).toEqual([]);
 });
 
 test('healing waits for a fault that a dead process has only just requested', async () => {
   let calls = 0;
   const waits: [string, number][] = [];
-  const { heal, said, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')] })], {
+  const { heal, logged, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')] })], {
     mend: async ({ name }) => (++calls === 1 ? null : `${name} started`),
     onWait: ({ id }, until) => waits.push([id, until]),
   });
   expect(await heal()).toBe(1);
   expect(waits).toEqual([['one', 1_030_000]]);
-  expect(said).toEqual(['etcd1 started']);
+  expect(logged).toEqual(['etcd1 started']);
   expect(await left()).toEqual([]);
 });
 
@@ -98,12 +98,12 @@ test('healing does not wait for a pending fault if its owner is alive', async ()
 test('after an unanswered engine request, healing waits for the fault even if its owner is alive', async () => {
   let calls = 0;
   const owner = await thisProcess();
-  const { heal, said, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
+  const { heal, logged, left } = await journalOf([entryWith({ createdAt: 995_000, undo: [start('etcd1')], owner })], {
     unanswered: true,
     mend: async ({ name }) => (++calls === 1 ? null : `${name} started`),
   });
   expect(await heal()).toBe(1);
-  expect(said).toEqual(['etcd1 started']);
+  expect(logged).toEqual(['etcd1 started']);
   expect(await left()).toEqual([]);
 });
 
@@ -112,12 +112,12 @@ const ledger: Undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'red
 test('an explicit heal undoes a running drill’s faults but leaves its ledgers', async () => {
   const owner = await thisProcess();
   const deadlineAt = 1_000_001;
-  const { heal, said, left, options } = await journalOf([
+  const { heal, logged, left, options } = await journalOf([
     entryWith({ id: 'fault', owner, deadlineAt, undo: [unpause('redis1')] }),
     entryWith({ id: 'ledger', owner, deadlineAt, undo: [ledger] }),
   ]);
   expect(await heal()).toBe(1);
-  expect(said).toEqual(['redis1: unpause']);
+  expect(logged).toEqual(['redis1: unpause']);
   expect(await left()).toEqual(['ledger']);
   expect(await healJournals({ ...options, now: () => deadlineAt })).toBe(1);
   expect(await left()).toEqual([]);
@@ -137,7 +137,7 @@ test('undoing selected entries ignores other unreadable files', async () => {
 });
 
 test('a failed undo keeps its entry without blocking the others, and the error lists all failures', async () => {
-  const { heal, said, left } = await journalOf(
+  const { heal, logged, left } = await journalOf(
     [
       entryWith({ id: 'a', createdAt: 1, what: 'kill of etcd1', undo: [start('etcd1'), unpause('etcd1')] }),
       entryWith({ id: 'b', createdAt: 2, undo: [unpause('redis1')] }),
@@ -153,13 +153,12 @@ test('a failed undo keeps its entry without blocking the others, and the error l
   const error = await heal().catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(StackError);
   expect(error).toMatchObject({
-    kind: 'rejected',
-    message: [
-      'kill of etcd3 in "shop" could not be undone: etcd3 has no disk left',
-      'kill of etcd1 in "shop" could not be undone: etcd1 has no disk left',
-    ].join('\n'),
+    code: 'rejected.heal-failed',
+    message: expect.stringMatching(
+      /^.*kill of etcd3.*"shop".*etcd3 has no disk left\n.*kill of etcd1.*etcd1 has no disk left$/,
+    ),
   });
-  expect(said).toEqual(['redis1: unpause', 'etcd1: unpause']);
+  expect(logged).toEqual(['redis1: unpause', 'etcd1: unpause']);
   expect(await left()).toEqual(['a', 'c']);
 });
 
@@ -172,8 +171,8 @@ test('an unreachable engine is tried once, its entries stay, and the error kind 
     },
   });
   await expect(heal()).rejects.toMatchObject({
-    kind: 'no-engine',
-    message: 'pause of patroni2 in "shop" could not be undone: no container engine answers at unix:///x',
+    code: 'no-engine.heal-failed',
+    message: expect.stringMatching(/^.*pause of patroni2.*"shop".*unix:\/\/\/x$/),
   });
   expect(calls).toBe(1);
   expect(await left()).toEqual(['a', 'b']);
@@ -181,13 +180,13 @@ test('an unreachable engine is tried once, its entries stay, and the error kind 
 
 test('a live process’s faults are left alone until their deadline, but a dead process’s faults are undone', async () => {
   const owner = await thisProcess();
-  const { options, said, left } = await journalOf([
+  const { options, logged, left } = await journalOf([
     entryWith({ id: 'dead', undo: [unpause('etcd1')] }),
     entryWith({ id: 'overdue', deadlineAt: 1_000_000, owner, undo: [unpause('etcd2')] }),
     entryWith({ id: 'running', deadlineAt: 1_000_001, owner, undo: [unpause('etcd3')] }),
   ]);
   expect(await healJournals({ ...options, which: 'left-behind' })).toBe(2);
-  expect(said.toSorted()).toEqual(['etcd1: unpause', 'etcd2: unpause']);
+  expect(logged.toSorted()).toEqual(['etcd1: unpause', 'etcd2: unpause']);
   expect(await left()).toEqual(['running']);
   expect(await healJournals({ ...options, which: ({ id }) => id === 'running' })).toBe(1);
   expect(await left()).toEqual([]);
@@ -225,7 +224,7 @@ test('an unreadable entry is reported while the others are undone', async () => 
   const { env, heal, left } = await journalOf([entryWith({ id: 'a' })]);
   const path = join(stateDir(env, 'shop'), 'faults', 'x.json');
   writeFileSync(path, 'no JSON');
-  await expect(heal()).rejects.toThrow(`${path}: it is no entry of the journal`);
+  await expect(heal()).rejects.toMatchObject({ code: 'rejected.heal-failed', message: expect.stringContaining(path) });
   expect(await left()).toEqual([]);
 });
 

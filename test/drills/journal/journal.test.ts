@@ -17,6 +17,8 @@ const everyUndo: readonly Undo[] = [
   { op: 'clean-ledger', name: 'the redis ledger', system: 'redis', run: 'r1' },
 ];
 
+const entryWithStep = (op: string) =>
+  JSON.stringify({ ...entryWith({ id: 'x' }), undo: [{ op, container: 'c', name: 'n' }] });
 const folderOf = (env: NodeJS.ProcessEnv) => join(stateDir(env, 'shop'), 'faults');
 
 test('entries are listed as written, oldest first, until they are removed', async () => {
@@ -46,29 +48,13 @@ test('entry files have mode 0600, and partly written files are ignored', async (
 });
 
 test.each([
-  ['no JSON', '{"schema":1,', 'it is no entry of the journal'],
-  ['another shape', JSON.stringify({ schema: 1, id: 'x' }), 'it is no entry of the journal'],
-  [
-    'a newer schema',
-    JSON.stringify({ schema: 2, id: 'x' }),
-    'a newer paws-top wrote it (schema 2); heal with that one',
-  ],
-  [
-    'an undo that is not known',
-    JSON.stringify({ ...entryWith({ id: 'x' }), undo: [{ op: 'rm', container: 'c', name: 'n' }] }),
-    'it is no entry of the journal',
-  ],
-  [
-    'an undo named after what every object has',
-    JSON.stringify({ ...entryWith({ id: 'x' }), undo: [{ op: 'constructor', container: 'c', name: 'n' }] }),
-    'it is no entry of the journal',
-  ],
-  [
-    'another project',
-    JSON.stringify(entryWith({ id: 'x', project: 'other' })),
-    'it tells of another entry, "x" of project "other"',
-  ],
-])('a file with %s is reported and kept, and does not hide other entries', async (_, text, why) => {
+  ['invalid JSON', '{"schema":1,', /invalid/],
+  ['another shape', JSON.stringify({ schema: 1, id: 'x' }), /invalid/],
+  ['a newer schema', JSON.stringify({ schema: 2, id: 'x' }), /schema 2/],
+  ['an unknown undo step', entryWithStep('rm'), /invalid/],
+  ['an undo step named after an Object property', entryWithStep('constructor'), /invalid/],
+  ['another project', JSON.stringify(entryWith({ id: 'x', project: 'other' })), /"x".*"other"/],
+])('a file with %s is reported and kept, and does not hide other entries', async (_, text, detail) => {
   const env = tempStateEnv();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ id: 'good' }));
@@ -76,13 +62,17 @@ test.each([
   writeFileSync(path, text);
   const { entries, unreadable } = await journal.list();
   expect(entries.map(({ id }) => id)).toEqual(['good']);
-  expect(unreadable).toEqual([`${path}: ${why}`]);
+  expect(unreadable).toEqual([expect.stringContaining(`${path}: `)]);
+  expect(unreadable[0]).toMatch(detail);
   expect(readdirSync(folderOf(env))).toEqual(['good.json', 'x.json']);
 });
 
 test('an id that would escape the directory is rejected', async () => {
   const journal = openJournal({ env: tempStateEnv(), project: 'shop' });
-  await expect(journal.write(entryWith({ id: '../secrets' }))).rejects.toThrow('is no name for an entry');
+  await expect(journal.write(entryWith({ id: '../secrets' }))).rejects.toMatchObject({
+    code: 'internal',
+    message: expect.stringContaining('../secrets'),
+  });
 });
 
 test('the startup check finds any project with an entry, and nothing once the entries are gone', async () => {

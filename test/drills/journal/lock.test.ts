@@ -47,7 +47,10 @@ test('waiting times out with an error that names the holder, and failed work rel
   const folder = lockIn(tempStateEnv());
   const lock = await acquire(folder);
   const waiting = withLock(folder, async () => 'done', { waitMs: 60, what: 'healing' });
-  await expect(waiting).rejects.toThrow(`process ${process.pid} is healing already; wait until it is done`);
+  await expect(waiting).rejects.toMatchObject({
+    code: 'precondition.busy',
+    message: expect.stringMatching(`${process.pid} .*healing`),
+  });
   await lock.release();
   const failing = withLock(folder, () => Promise.reject(new Error('no')), { waitMs: 0, what: 'healing' });
   await expect(failing).rejects.toThrow('no');

@@ -35,7 +35,7 @@ test('a killed process counts as dead even while it is a zombie', async () => {
   });
   const [line] = (await once(parent.stdout, 'data')) as [Buffer];
   const owner = await ownerOf(Number(line.toString()));
-  if (owner === null) throw new Error('the child does not run');
+  if (owner === null) throw new Error('the child is not running');
   expect(await isAlive(owner)).toBe(true);
   // Wait for the exec, because the shell would reap the child.
   await expect.poll(() => readFileSync(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n');

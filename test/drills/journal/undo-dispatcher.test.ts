@@ -8,7 +8,7 @@ import { restoreUndoStep } from '../../../source/systems/patroni/actions/restore
 test('the ledger cleanup of a removed stack is abandoned rather than reported forever', async () => {
   const undo = { op: 'clean-ledger', name: 'ledger of redis', system: 'redis', run: 'r1' } as const;
   const message = await createUndoHandler(async () => [])(undo, { project: 'gone' } as JournalEntry, {} as Engine);
-  expect(message).toBe('ledger of redis given up, since the stack is gone');
+  expect(message).toMatch(/^ledger of redis.*skipped/);
 });
 
 const syncCount: Undo = {
@@ -41,7 +41,7 @@ test.for([syncCount, restore])(
   '$name is kept while volumes remain, and abandoned once they are removed',
   async (undo) => {
     await expect(heal(undo, { hasVolumes: async () => true })).rejects.toMatchObject({ kind: 'unreachable' });
-    expect(await heal(undo, { hasVolumes: async () => false })).toContain('given up');
+    expect(await heal(undo, { hasVolumes: async () => false })).toContain('skipped');
   },
 );
 

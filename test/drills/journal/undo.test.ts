@@ -16,6 +16,7 @@ const networkSettings: NetworkSettings = {
 };
 const of = <Op extends 'start' | 'end' | 'unpause' | 'clear-network'>(op: Op) =>
   ({ op, container: 'c1', name: 'redis1' }) as const;
+const reconnected = expect.stringMatching(/^redis1 reconnected .*paws.*172\.28\.3\.1$/);
 const connect = { op: 'connect', container: 'c1', name: 'redis1', networks: [networkSettings] } as const;
 
 /** Applies an undo step on a fake engine that obeys every request, except as overridden by `parts`. */
@@ -39,39 +40,39 @@ async function runUndo(undo: Undo, initial: ContainerState | null, parts: Partia
   const engine = { ...(await fakeEngine([], control).connect()), inspect };
   const settle = async ({ op }: Undo) => (op === 'redis-settle' ? 'settled' : null);
   const cleanLedger = async () => null;
-  return { said: await applyUndo(undo, { engine, project: 'paws', settle, cleanLedger }), calls };
+  return { message: await applyUndo(undo, { engine, project: 'paws', settle, cleanLedger }), calls };
 }
 
 test.each(['created', 'exited', 'dead'] as const)('a container that is %s is started', async (state) => {
-  expect(await runUndo(of('start'), state)).toEqual({ said: 'redis1 started', calls: ['start c1'] });
+  expect(await runUndo(of('start'), state)).toEqual({ message: 'redis1 started', calls: ['start c1'] });
 });
 
 test.each(['running', 'paused', 'restarting', 'removing', null] as const)(
   'a container that is %s is not started',
   async (state) => {
-    expect(await runUndo(of('start'), state)).toEqual({ said: null, calls: [] });
+    expect(await runUndo(of('start'), state)).toEqual({ message: null, calls: [] });
   },
 );
 
 test('only a paused container is unpaused', async () => {
-  expect(await runUndo(of('unpause'), 'paused')).toEqual({ said: 'redis1 unpaused', calls: ['unpause c1'] });
-  expect(await runUndo(of('unpause'), 'running')).toEqual({ said: null, calls: [] });
+  expect(await runUndo(of('unpause'), 'paused')).toEqual({ message: 'redis1 unpaused', calls: ['unpause c1'] });
+  expect(await runUndo(of('unpause'), 'running')).toEqual({ message: null, calls: [] });
 });
 
 test('a stand-in container is killed, and one that is already gone is not an error', async () => {
-  expect(await runUndo(of('end'), 'running')).toEqual({ said: 'redis1 ended', calls: ['kill c1'] });
-  expect(await runUndo(of('end'), null)).toEqual({ said: null, calls: [] });
+  expect(await runUndo(of('end'), 'running')).toEqual({ message: 'redis1 stopped', calls: ['kill c1'] });
+  expect(await runUndo(of('end'), null)).toEqual({ message: null, calls: [] });
 });
 
 test('losing a race to another process is not a failure, but an engine timeout is', async () => {
   const fails = (kind: 'not-running' | 'timeout') => async () => {
-    throw new StackError(kind, 'it does not');
+    throw new StackError(kind, 'failed');
   };
-  expect((await runUndo(of('end'), 'exited', { kill: fails('not-running') })).said).toBe(null);
+  expect((await runUndo(of('end'), 'exited', { kill: fails('not-running') })).message).toBe(null);
   await expect(runUndo(of('unpause'), 'paused', { unpause: fails('timeout') })).rejects.toMatchObject({
     kind: 'timeout',
   });
-  expect((await runUndo(of('clear-network'), 'running', { runBeside: fails('not-running') })).said).toBe(null);
+  expect((await runUndo(of('clear-network'), 'running', { runBeside: fails('not-running') })).message).toBe(null);
 });
 
 test('an undo that the engine accepts but that has no effect fails', async () => {
@@ -82,12 +83,12 @@ test('an undo that the engine accepts but that has no effect fails', async () =>
     runUndo(of('end'), 'running', { kill: ignore }),
     runUndo(connect, 'running', { connect: ignore }),
   ]);
-  expect(results).toMatchObject(Array(4).fill({ status: 'rejected', reason: { kind: 'rejected' } }));
+  expect(results).toMatchObject(Array(4).fill({ status: 'rejected', reason: { code: 'rejected.undo-ineffective' } }));
 });
 
 test('a disconnected container is reconnected with its original settings', async () => {
   expect(await runUndo(connect, 'running')).toEqual({
-    said: 'redis1 back on network paws with 172.28.3.1',
+    message: reconnected,
     calls: [`connect c1 ${JSON.stringify(networkSettings)}`],
   });
 });
@@ -96,41 +97,41 @@ test.each([
   ['address', { ipv4: null }],
   ['names', { aliases: [] }],
 ] as const)('a container with the wrong %s is reconnected', async (_, wrong) => {
-  const { said, calls } = await runUndo(connect, 'running', {
+  const { message, calls } = await runUndo(connect, 'running', {
     networksOf: async () => [{ ...networkSettings, ...wrong }],
   });
-  expect(said).toBe('redis1 back on network paws with 172.28.3.1');
+  expect(message).toEqual(reconnected);
   expect(calls).toEqual(['disconnect c1 paws', `connect c1 ${JSON.stringify(networkSettings)}`]);
 });
 
 test('a correctly connected container is left alone, even if the engine added an alias', async () => {
   const networksOf = async () => [{ ...networkSettings, aliases: ['redis1', 'added'] }];
-  expect(await runUndo(connect, 'running', { networksOf })).toEqual({ said: null, calls: [] });
+  expect(await runUndo(connect, 'running', { networksOf })).toEqual({ message: null, calls: [] });
 });
 
 test('a removed network does not make the undo fail', async () => {
   const connectFails: ContainerControl['connect'] = async () => {
-    throw new StackError('rejected', 'no such thing', { cause: Object.assign(new Error('404'), { statusCode: 404 }) });
+    throw new StackError('rejected', 'not found', { cause: Object.assign(new Error('404'), { statusCode: 404 }) });
   };
-  expect((await runUndo(connect, 'running', { connect: connectFails })).said).toBe(
-    'redis1 not back on network paws, which is gone',
+  expect((await runUndo(connect, 'running', { connect: connectFails })).message).toMatch(
+    /^redis1 not reconnected .*paws/,
   );
 });
 
 test('network rules are cleared only if the namespace exists, and reported only if there were any', async () => {
   const clears = (output: string) => ({ runBeside: async () => ({ exitCode: 0, output }) });
-  expect((await runUndo(of('clear-network'), 'running', clears('cleared\n'))).said).toBe(
+  expect((await runUndo(of('clear-network'), 'running', clears('cleared\n'))).message).toBe(
     'redis1: network rules removed',
   );
-  expect((await runUndo(of('clear-network'), 'paused', clears(''))).said).toBe(null);
-  const never = { runBeside: async () => expect.fail('there is nothing to run beside') };
-  expect((await runUndo(of('clear-network'), 'exited', never)).said).toBe(null);
+  expect((await runUndo(of('clear-network'), 'paused', clears(''))).message).toBe(null);
+  const never = { runBeside: async () => expect.fail('no helper may run') };
+  expect((await runUndo(of('clear-network'), 'exited', never)).message).toBe(null);
   const fails = { runBeside: async () => ({ exitCode: 4, output: 'no permission\n' }) };
   await expect(runUndo(of('clear-network'), 'running', fails)).rejects.toThrow('no permission');
 });
 
 test('Redis and ledger undo steps are delegated to their handlers', async () => {
   const settle = { op: 'redis-settle', name: 'redis priorities', priorities: [] } as const;
-  expect((await runUndo(settle, null)).said).toBe('settled');
-  expect((await runUndo({ op: 'clean-ledger', name: 'rows', system: 'redis', run: 'r1' }, null)).said).toBe(null);
+  expect((await runUndo(settle, null)).message).toBe('settled');
+  expect((await runUndo({ op: 'clean-ledger', name: 'rows', system: 'redis', run: 'r1' }, null)).message).toBe(null);
 });

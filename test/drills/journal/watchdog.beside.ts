@@ -108,7 +108,7 @@ async function inTurn<T>(work: () => Promise<T>): Promise<T> {
 /** Injects a fault into a new container from a child process. Resolves once that process has died or is measuring. */
 async function startCrashScenario(called: string, fault: Fault, dies: CrashScenario['dies'], deadlineMs = 120_000) {
   const what = `${called}-${addresses}`; // unique, so that a retry gets a new container
-  const id = await container(what, dies === 'asking' ? 5 : 1);
+  const id = await container(what, dies === 'injecting' ? 5 : 1);
   const before = await inspectContainer(id);
   const project = `doomed-${what}`;
   const target = { name: what, system: 'redis', container: `${name}-${what}`, containerId: id } as const;
@@ -125,8 +125,8 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
   lines.on('line', (line) => output.push(line));
   if (dies === 'measuring') await eventually(() => (output.includes('measuring') ? true : null), 30_000);
   else expect((await exited)[1]).toBe('SIGKILL');
-  const deadMan = Number(output[0]);
-  expect(deadMan).toBeGreaterThan(0);
+  const watchdogPid = Number(output[0]);
+  expect(watchdogPid).toBeGreaterThan(0);
   const journal = openJournal({ env, project });
   const entry = (await journal.list()).entries[0];
   const undone = async (withinMs: number) => {
@@ -134,7 +134,7 @@ async function startCrashScenario(called: string, fault: Fault, dies: CrashScena
     await eventually(async () => ((await journal.list()).entries.length === 0 ? true : null), withinMs);
     return performance.now() - begun;
   };
-  return { id, before, project, child, exited, deadMan, entry, undone };
+  return { id, before, project, child, exited, watchdogPid, entry, undone };
 }
 
 /** Waits for a process to exit. Polls, because its parent may be unable to reap it. */
@@ -156,7 +156,7 @@ const moments = ['before', 'after', 'measuring'] as const;
 const slowFaults = faults.filter(({ kind }) => kind === 'stop' || kind === 'partition');
 const all = [
   ...moments.flatMap((dies) => faults.map((fault) => ({ dies, fault, kind: fault.kind }))),
-  ...slowFaults.map((fault) => ({ dies: 'asking' as const, fault, kind: fault.kind })),
+  ...slowFaults.map((fault) => ({ dies: 'injecting' as const, fault, kind: fault.kind })),
 ];
 /** Covers each fault and each moment once. In thorough mode, covers every combination. */
 const cases = (
@@ -177,7 +177,7 @@ const expectedMessages: Partial<Record<Fault['kind'], RegExp>> = {
   stop: / started$/,
   crash: / started$/,
   pause: / unpaused$/,
-  isolate: / back on network /,
+  isolate: / reconnected to network /,
   partition: / network rules removed$/,
   loss: / network rules removed$/,
   rate: / network rules removed$/,
@@ -186,7 +186,7 @@ const expectedMessages: Partial<Record<Fault['kind'], RegExp>> = {
 test.concurrent.each(cases)(
   'after kill -9 at moment $dies of $kind, the watchdog undoes the fault and leaves nothing behind',
   async ({ dies, fault, kind }) => {
-    const { id, before, project, child, exited, deadMan, entry, undone } = await inTurn(() =>
+    const { id, before, project, child, exited, watchdogPid, entry, undone } = await inTurn(() =>
       startCrashScenario(`${kind}-${dies}`, fault, dies),
     );
     if (dies === 'measuring') {
@@ -200,11 +200,11 @@ test.concurrent.each(cases)(
     expect(Date.now()).toBeLessThan(entry.deadlineAt);
     expect(await inspectContainer(id)).toEqual(before);
     if (network.has(kind)) expect(await clearNetwork(engine.control, id, project)).toBe(false);
-    await waitForExit(deadMan);
+    await waitForExit(watchdogPid);
     const logged = (await takeHealedRecords(env, project)).map(({ text }) => text);
     const expectedMessage = expectedMessages[kind];
     // Whether the helper had already started is a race. The checks above confirm that nothing is left.
-    const byChance = dies === 'asking' && network.has(kind) && logged.length === 0;
+    const byChance = dies === 'injecting' && network.has(kind) && logged.length === 0;
     if (dies === 'before' || expectedMessage === undefined || byChance) expect(logged).toEqual([]);
     else expect(logged).toEqual([expect.stringMatching(expectedMessage)]);
     expect(await runHeal(project)).toEqual(['nothing to heal\n']);
@@ -217,13 +217,13 @@ test.concurrent.each(cases)(
 );
 
 test.concurrent('a fault is undone only once when two heal commands race with the watchdog', async () => {
-  const { id, before, project, child, exited, deadMan } = await inTurn(() =>
+  const { id, before, project, child, exited, watchdogPid } = await inTurn(() =>
     startCrashScenario('thrice', { kind: 'pause' }, 'measuring'),
   );
   child.kill('SIGKILL');
   await exited;
   const both = (await Promise.all([runHeal(project), runHeal(project)])).flat();
-  await waitForExit(deadMan);
+  await waitForExit(watchdogPid);
   const all = [...both, ...(await takeHealedRecords(env, project)).map(({ text }) => text)];
   expect(all.filter((text) => text !== 'nothing to heal\n')).toEqual([
     expect.stringMatching(/^thrice-\d+ unpaused\n?$/),
@@ -246,7 +246,7 @@ async function runHeal(project: string): Promise<readonly string[]> {
 }
 
 test.concurrent('the fault of a hanging owner is undone at its deadline', async () => {
-  const { id, child, deadMan, entry, undone } = await inTurn(() =>
+  const { id, child, watchdogPid, entry, undone } = await inTurn(() =>
     startCrashScenario('hung', { kind: 'pause' }, 'measuring', 6_000),
   );
   child.kill('SIGSTOP');
@@ -255,22 +255,24 @@ test.concurrent('the fault of a hanging owner is undone at its deadline', async 
   await undone(15_000);
   expect(Date.now()).toBeGreaterThanOrEqual(entry.deadlineAt);
   expect(await inspectContainer(id)).toMatchObject({ state: 'running' });
-  await waitForExit(deadMan);
+  await waitForExit(watchdogPid);
 });
 
 test.concurrent('while its owner is alive, the watchdog idles in its own session with almost no CPU use', async () => {
-  const { project, child, deadMan } = await inTurn(() => startCrashScenario('idle', { kind: 'pause' }, 'measuring'));
-  expect(processOf(deadMan).session).toBe(deadMan);
+  const { project, child, watchdogPid } = await inTurn(() =>
+    startCrashScenario('idle', { kind: 'pause' }, 'measuring'),
+  );
+  expect(processOf(watchdogPid).session).toBe(watchdogPid);
   const cpuMs = await eventually(async () => {
-    const before = processOf(deadMan).cpuMs;
+    const before = processOf(watchdogPid).cpuMs;
     await new Promise((resolve) => setTimeout(resolve, 300));
-    return processOf(deadMan).cpuMs === before ? before : null; // idle, so it has finished loading
+    return processOf(watchdogPid).cpuMs === before ? before : null; // idle, so it has finished loading
   }, 20_000);
   await new Promise((resolve) => setTimeout(resolve, 4_000));
-  expect(processOf(deadMan).cpuMs - cpuMs).toBeLessThan(100);
+  expect(processOf(watchdogPid).cpuMs - cpuMs).toBeLessThan(100);
   expect(readdirSync(join(state, 'paws-top', project, 'faults'))).toHaveLength(1);
   child.kill('SIGKILL');
-  await waitForExit(deadMan);
+  await waitForExit(watchdogPid);
 });
 
 /** proc_pid_stat(5): field 6 is the session; 14 and 15 are the CPU ticks used, at 100 per second. */

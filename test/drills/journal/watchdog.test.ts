@@ -14,20 +14,20 @@ const start = (script: string) =>
   startWatchdog({ order, argv: [process.execPath, '-e', script, '--'], env: process.env });
 
 test.each([
-  ['ends at once', 'process.exit(3)', 'the dead-man did not start: exit 3'],
-  ['says why', 'console.error("no room"); process.exit(1)', 'the dead-man did not start: no room'],
+  ['exits immediately', 'process.exit(3)', /watchdog.* 3$/],
+  ['prints an error', 'console.error("no room"); process.exit(1)', /watchdog.*no room$/],
 ])('a watchdog that %s fails to start', async (_, script, message) => {
-  await expect(start(script)).rejects.toMatchObject({ kind: 'internal', message });
+  await expect(start(script)).rejects.toMatchObject({ kind: 'internal', message: expect.stringMatching(message) });
 });
 
 test('a watchdog whose program is missing fails to start', async () => {
   await expect(startWatchdog({ order, argv: ['/no/such/program'], env: process.env })).rejects.toThrow(
-    'the dead-man did not start: spawn /no/such/program ENOENT',
+    /watchdog.*spawn \/no\/such\/program ENOENT/,
   );
 });
 
 test('a watchdog that prints ready has started, and receives its arguments', async () => {
-  const file = join(stateDir(tempStateEnv(), 'shop').replace(/\/paws-top\/shop$/, ''), 'told');
+  const file = join(stateDir(tempStateEnv(), 'shop').replace(/\/paws-top\/shop$/, ''), 'arguments');
   const script = `console.log('ready'); require('fs').writeFileSync(${JSON.stringify(file)}, process.argv.at(-1))`;
   const { pid } = await start(script);
   expect(pid).toBeGreaterThan(0);
@@ -38,35 +38,35 @@ test('a watchdog that prints ready has started, and receives its arguments', asy
 function runWatchdogInProcess(env: NodeJS.ProcessEnv, { owner = deadOwner, failures = 0 } = {}) {
   const stdoutSpy = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
   onTestFinished(() => stdoutSpy.mockRestore());
-  const mended: string[] = [];
+  const undone: string[] = [];
   let failing = failures;
-  let looks = 0;
+  let polls = 0;
   const ended = runWatchdog({
     project: 'shop',
     owner,
     env,
     lookMs: 20,
     now: () => {
-      looks++;
+      polls++;
       return Date.now();
     },
     means: async () => ({
       connect: fakeEngine([]).connect,
       mend: async ({ name }) => {
         if (failing-- > 0) throw new StackError('no-engine', 'no container engine answers');
-        mended.push(name);
+        undone.push(name);
         return `${name} unpaused`;
       },
     }),
   });
   expect(stdoutSpy).toHaveBeenCalledWith('ready\n');
-  return { ended, mended, looks: () => looks };
+  return { ended, undone, polls: () => polls };
 }
 
 test('the watchdog exits if its owner is dead and the journal is empty', async () => {
-  const { ended, mended } = runWatchdogInProcess(tempStateEnv());
+  const { ended, undone } = runWatchdogInProcess(tempStateEnv());
   await ended;
-  expect(mended).toEqual([]);
+  expect(undone).toEqual([]);
 });
 
 test('the watchdog leaves a live owner’s entries alone, and exits when they are gone', async () => {
@@ -74,11 +74,11 @@ test('the watchdog leaves a live owner’s entries alone, and exits when they ar
   const owner = await thisProcess();
   const journal = openJournal({ env, project: 'shop' });
   await journal.write(entryWith({ owner, deadlineAt: Date.now() + 60_000 }));
-  const { ended, mended, looks } = runWatchdogInProcess(env, { owner });
-  await expect.poll(() => looks()).toBeGreaterThan(5);
+  const { ended, undone, polls } = runWatchdogInProcess(env, { owner });
+  await expect.poll(() => polls()).toBeGreaterThan(5);
   await journal.remove('one');
   await ended;
-  expect(mended).toEqual([]);
+  expect(undone).toEqual([]);
 });
 
 test('at the deadline the watchdog undoes only its owner’s faults, and retries if the engine is unreachable', async () => {
@@ -88,8 +88,8 @@ test('at the deadline the watchdog undoes only its owner’s faults, and retries
   const undo = (name: string) => [{ op: 'unpause', container: 'c', name }] as const;
   await journal.write(entryWith({ id: 'mine', owner, deadlineAt: Date.now() + 50, undo: undo('mine') }));
   await journal.write(entryWith({ id: 'other', undo: undo('other') }));
-  const { ended, mended } = runWatchdogInProcess(env, { owner, failures: 1 });
+  const { ended, undone } = runWatchdogInProcess(env, { owner, failures: 1 });
   await ended;
-  expect(mended).toEqual(['mine']);
+  expect(undone).toEqual(['mine']);
   expect((await journal.list()).entries.map(({ id }) => id)).toEqual(['other']);
 });

@@ -20,14 +20,17 @@ test('a difference larger than the variation between runs is reported as faster 
   expect(writable(25_000, 25_400, 26_100, 25_300, 22_250)).toMatchObject({
     beforeMs: 25_350,
     change: 'faster',
-    words: 'faster by 3.1 s (12 %)',
+    words: expect.stringContaining('3.1 s (12 %)'),
   });
-  expect(writable(2_000, 2_100, 1_950, 2_900)?.words).toBe('slower by 900 ms (45 %)');
+  expect(writable(2_000, 2_100, 1_950, 2_900)).toMatchObject({
+    change: 'slower',
+    words: expect.stringContaining('900 ms (45 %)'),
+  });
 });
 
 test('a difference within the noise is reported as about the same', () => {
-  expect(writable(19_000, 22_500, 20_600, 24_000, 18_500)).toMatchObject({ change: 'same', words: 'about the same' });
-  expect(writable(800, 800, 800, 1_000)?.words).toBe('about the same');
+  expect(writable(19_000, 22_500, 20_600, 24_000, 18_500)).toMatchObject({ change: 'same' });
+  expect(writable(800, 800, 800, 1_000)?.change).toBe('same');
 });
 
 test('with only one earlier run, only a large difference counts', () => {
@@ -36,9 +39,9 @@ test('with only one earlier run, only a large difference counts', () => {
 });
 
 test('a first run has nothing to compare with', () => {
-  expect(compareWithEarlierRuns(runsTaking(20_000)).map(({ figure, words }) => [figure, words])).toEqual([
-    ['writableMs', 'nothing to compare with'],
-    ['outageMs', 'nothing to compare with'],
+  expect(compareWithEarlierRuns(runsTaking(20_000)).map(({ figure, change }) => [figure, change])).toEqual([
+    ['writableMs', 'first'],
+    ['outageMs', 'first'],
   ]);
 });
 

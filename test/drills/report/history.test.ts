@@ -72,13 +72,13 @@ test('a damaged or unrelated file is skipped with a note', async () => {
   await writeFile(join(folder, 'a.json'), '{"schema":1,');
   await writeFile(join(folder, 'b.json'), '{"schema":2}');
   await writeFile(join(folder, 'c.json'), JSON.stringify(cascade));
-  await writeFile(join(folder, 'd.txt'), 'not asked for');
+  await writeFile(join(folder, 'd.txt'), 'ignored');
   const { reports, notes } = await read();
   expect(reports).toEqual([patroniLeaderKill]);
   expect(notes).toEqual([
-    `${join(folder, 'a.json')} is left out: it is damaged.`,
-    `${join(folder, 'b.json')} is left out: it is no report of patroni-leader-kill.`,
-    `${join(folder, 'c.json')} is left out: it is no report of patroni-leader-kill.`,
+    expect.stringMatching(/\/a\.json.*JSON/),
+    expect.stringMatching(/\/b\.json.*patroni-leader-kill$/),
+    expect.stringMatching(/\/c\.json.*patroni-leader-kill$/),
   ]);
 });
 
@@ -97,5 +97,5 @@ test('the reports of all drills that ended since a given time are read oldest fi
   const since = Date.parse(ends[1] ?? '');
   const found = await readReportsSince(env, 'paws', since);
   expect(found.map(({ endedAt }) => endedAt)).toEqual(ends.slice(1));
-  expect(await readReportsSince(env, 'nobody', 0)).toEqual([]);
+  expect(await readReportsSince(env, 'unknown', 0)).toEqual([]);
 });

@@ -61,6 +61,7 @@ test('a drill that violates its `expect` is shown as failed in every output', as
   );
   const report = JSON.parse(run.stdout) as DrillReport;
   expect([run.code, report.verdict], report.why).toEqual([1, 'failed']);
+  expect(report.codes).toContain('drill.limit-downtime');
   expect(readFileSync(join(folder, 'junit.xml'), 'utf8')).toMatch(/<testcase name="patroni".*\n *<failure/);
   expect(readFileSync(join(folder, 'page.html'), 'utf8')).toContain('patroni-switchover: failed</title>');
   expect((await pawsTop('drill', '--history')).stdout).toMatch(/^FAILED {2}patroni-switchover/);

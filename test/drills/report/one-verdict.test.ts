@@ -20,7 +20,12 @@ const options = { color: false, ascii: false, width: 200 };
 describe('a drill file’s limit', () => {
   test('fails the JUnit test case of its own system', () => {
     const report = withLimits(patroniLeaderKill, { patroni: { outageMs: 1 } });
-    expect(report).toMatchObject({ verdict: 'failed', systems: [{ failures: [expect.any(String)] }] });
+    const codes = ['drill.limit-downtime'];
+    expect(report).toMatchObject({
+      verdict: 'failed',
+      codes,
+      systems: [{ failures: [expect.any(String)], failureCodes: codes }],
+    });
     expect(formatJunit([report])).toMatch(/<testcase name="patroni".*\n *<failure/);
   });
 
@@ -60,10 +65,12 @@ describe('a drill file', () => {
       };
     };
     const { code, text } = await printed(false);
+    const { summary, brokenCodes } = JSON.parse((await printed(true)).text);
     return {
       code,
       terminal: /^([A-Z ]+) {2}night$/m.exec(text)?.[1]?.toLowerCase(),
-      json: JSON.parse((await printed(true)).text).summary?.verdict,
+      json: summary?.verdict,
+      brokenCodes,
       html: /<title>.*: (.*)<\/title>/.exec(readFileSync(files.html, 'utf8'))?.[1],
       junit: /<(failure|error) /.exec(readFileSync(files.junit, 'utf8'))?.[1],
     };
@@ -73,8 +80,13 @@ describe('a drill file', () => {
   test.each([[[patroniLeaderKill]], [[]]])(
     'whose `until` times out is shown as failed in every output (%#)',
     async (runs) => {
-      const outputs = await outputsOf({ runs, broken: ['ok did not come about within 1 s'] });
-      expect(outputs).toEqual({ code: 1, junit: 'failure', ...everywhere('failed') });
+      const outputs = await outputsOf({ runs, broken: [{ code: 'drill.until-timeout', text: 'timed out' }] });
+      expect(outputs).toEqual({
+        code: 1,
+        junit: 'failure',
+        brokenCodes: ['drill.until-timeout'],
+        ...everywhere('failed'),
+      });
     },
   );
 

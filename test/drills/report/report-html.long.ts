@@ -31,7 +31,7 @@ async function open(reports: readonly DrillReport[]) {
 const text = 'document.body.innerText';
 const pages = {
   'a drill that passed': [patroniLeaderKill],
-  'a drill with losses': [redisFailover],
+  'a drill with data loss': [redisFailover],
   'three systems': [cascade],
   'a failed drill': [failed],
   'an inconclusive drill': [inconclusiveReport],

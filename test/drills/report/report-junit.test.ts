@@ -53,14 +53,12 @@ test('each system is a test case timed by its recovery, and healing is a test ca
 });
 
 test('a failed drill is a failure with its reasons, even if only the healing failed', () => {
-  expect(formatJunit([failed])).toContain(
-    '<failure message="patroni writable 71.3 s after the fault, target 60 s; patroni: a new leader',
-  );
+  expect(formatJunit([failed])).toContain(`<failure message="${failed.systems[0]?.failures.join('; ')}"`);
   const unhealed: DrillReport = {
     ...patroniLeaderKill,
     healed: false,
     verdict: 'failed',
-    why: 'Not everything is healed.',
+    why: 'The stack is not fully healed.',
   };
   expect(formatJunit([unhealed])).toMatch(
     /tests="2" failures="1" errors="0"[\s\S]*<testcase name="healed"[^>]*>\n +<failure /,
@@ -69,13 +67,13 @@ test('a failed drill is a failure with its reasons, even if only the healing fai
 
 test('an inconclusive drill is an error and a drill that was not run is skipped, so neither passes', () => {
   expect(formatJunit([inconclusiveReport])).toMatch(
-    /failures="0" errors="1"[\s\S]*<testcase name="patroni"[^>]*>\n +<error message="patroni: nobody could read/,
+    /failures="0" errors="1"[\s\S]*<testcase name="patroni"[^>]*>\n +<error message="patroni: data loss is unknown/,
   );
   expect(formatJunit([notRunReport])).toMatch(
     /skipped="1"[\s\S]*<testcase name="verdict"[^>]*>\n +<skipped message="etcd3 is missing/,
   );
-  const odd: DrillReport = { ...patroniLeaderKill, verdict: 'failed', why: 'for a reason of its own' };
-  expect(formatJunit([odd])).toMatch(/<testcase name="verdict"[^>]*>\n +<failure message="for a reason of its own"/);
+  const odd: DrillReport = { ...patroniLeaderKill, verdict: 'failed', why: 'another reason' };
+  expect(formatJunit([odd])).toMatch(/<testcase name="verdict"[^>]*>\n +<failure message="another reason"/);
 });
 
 test('runs of the same drill get distinct names', () => {

@@ -10,8 +10,22 @@ test('a report lists each target once, even if it has several faults', () => {
   ] as const;
   const slow = plan({ breaks });
   const recorder = createDrillRecorder(slow, () => undefined);
-  expect(buildNotRunReport(slow, 'paws', recorder, [])).toMatchObject({
+  expect(buildNotRunReport({ plan: slow, stack: 'paws', recorder }, [])).toMatchObject({
     target: 'patroni3, patroni1',
     fault: 'loss of 5 %, rate of 1000 kbit/s',
+  });
+});
+
+test('unmet preconditions are the reason for a not-run verdict', () => {
+  const run = { plan: plan(), stack: 'paws', recorder: createDrillRecorder(plan(), () => undefined) };
+  const reasons = [
+    { code: 'precondition.unhealthy', text: 'etcd3 is missing' },
+    { code: 'precondition.failover-blocked', text: 'Sentinel is in TILT.' },
+  ];
+  expect(buildNotRunReport(run, reasons)).toMatchObject({
+    verdict: 'not-run',
+    why: 'etcd3 is missing. Sentinel is in TILT.',
+    codes: ['precondition.unhealthy', 'precondition.failover-blocked'],
+    systems: [],
   });
 });

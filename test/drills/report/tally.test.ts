@@ -54,8 +54,8 @@ test('without a final read, data loss is unknown', () => {
 
 test('acknowledged writes that did not survive count as data loss, not as availability', () => {
   const kept = [...acks('a', 0, 1000), ...acks('b', 5000, 6000)];
-  const zombie = acks('a', 1000, 5000, { viaOld: true });
-  const tallied = tallyWrites({ attempts: [...kept, ...zombie], read: ids(kept), injectedAt: 990, from: 0, to: 6000 });
+  const stale = acks('a', 1000, 5000, { viaOld: true });
+  const tallied = tallyWrites({ attempts: [...kept, ...stale], read: ids(kept), injectedAt: 990, from: 0, to: 6000 });
   expect(tallied).toMatchObject({ outageMs: 5000 - 950, writableAt: 5000 });
   expect(tallied.writes.lost).toBe(80);
   expect(tallied.lost).toHaveLength(80);
@@ -82,9 +82,9 @@ test('there is no split brain if every member accepts writes', () => {
 });
 
 test('a late acknowledgement from the old primary, after the new one accepts writes, shows a split brain', () => {
-  const zombie = attempt({ id: 'z', member: 'a', sentAt: 1000, endedAt: 4010, viaOld: true });
+  const stale = attempt({ id: 'z', member: 'a', sentAt: 1000, endedAt: 4010, viaOld: true });
   const kept = [...acks('a', 0, 1000), ...acks('b', 3000, 5000)];
-  const tallied = tallyWrites({ attempts: [...kept, zombie], read: ids(kept), injectedAt: 990, from: 0, to: 5000 });
+  const tallied = tallyWrites({ attempts: [...kept, stale], read: ids(kept), injectedAt: 990, from: 0, to: 5000 });
   expect(tallied.twoPrimariesMs).toBe(1010);
   expect(tallied.lost).toEqual([{ id: 'z', member: 'a', ackedAt: 4010 }]);
   expect(tallied.writes.viaOldPrimary).toMatchObject({ attempted: 1, acked: 1 });
@@ -128,7 +128,7 @@ test('surviving indeterminate writes count as recovered, and surviving failed or
     attempt({ id: 'under way', endedAt: null, outcome: null, sentAt: 30 }),
     attempt({ id: 'refused', endedAt: 40, outcome: 'failed' }),
   ];
-  const read = new Set(['kept', 'maybe', 'under way', 'refused', 'stranger']);
+  const read = new Set(['kept', 'maybe', 'under way', 'refused', 'unknown']);
   const { writes } = tallyWrites({ attempts, read, injectedAt: 5, from: 0, to: 50 });
   expect(writes).toMatchObject({ attempted: 5, acked: 1, failed: 1, indeterminate: 3 });
   expect(writes).toMatchObject({ lost: 0, recovered: 2, unexpected: 2 });
