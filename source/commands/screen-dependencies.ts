@@ -1,4 +1,3 @@
-import type { EventCode } from '../base/events.ts';
 import type { Access } from '../engine/types.ts';
 import type { LogPipeline } from '../logs/types.ts';
 import { createTimeTravel } from '../monitor/travel.ts';
@@ -142,7 +141,7 @@ async function createScreenActions(options: ScreenDependenciesOptions, drills: D
       const system = subject === null ? null : systemOf(monitor.store.get()?.snapshot ?? null, subject);
       // Mark the start of an action as the cause of the container events that follow.
       const mark = code === 'action.started' ? ({ mark: 'cause', by: `action ${text}` } as const) : {};
-      const details = { code: code as EventCode, ...mark, ...(ends === undefined ? {} : { ends }) };
+      const details = { code, ...mark, ...(ends === undefined ? {} : { ends }) };
       monitor.tell({ at: Date.now(), source: 'paws-top', system, subject, level, text, ...details });
     },
     async open() {

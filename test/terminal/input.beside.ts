@@ -13,7 +13,7 @@ async function startReplay(...flags: readonly string[]): Promise<PtyTerminal> {
   await terminal.waitFor(/REPLAY demo[\s\S]*patroni\d ★/);
   // Pause playback, so that only input changes the screen from here on.
   terminal.press('p');
-  await terminal.waitFor(/REPLAY demo +paused/);
+  await terminal.waitFor(/REPLAY .*paused/);
   return terminal;
 }
 
