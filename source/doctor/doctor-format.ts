@@ -4,7 +4,7 @@ import type { Diagnosis, Finding } from '../systems/kit/check.ts';
 /** One labeled line of the formatted findings. */
 export type FindingLine = {
   /** Null marks the problem line, which shows its level instead. An empty string continues the previous line. */
-  readonly label: 'check' | 'found' | 'why' | 'fix' | 'mend' | 'see' | '' | null;
+  readonly label: 'check' | 'found' | 'why' | 'fix' | 'see' | '' | null;
   readonly level: Finding['level'];
   readonly text: string;
   /** True for a command, which is never wrapped so that it can be copied. */

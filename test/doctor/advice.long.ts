@@ -36,11 +36,11 @@ test('an etcd member that lost its volume rejoins after the action that the doct
   await remover.start();
   await removed;
   await container.start();
-  const found = await waitForFinding('containers.restart-loop', /this etcd.* lost its data/);
-  expect(fixCommandOf(found)).toBe('x on it, "Rejoin cluster"');
+  const found = await waitForFinding('containers.restart-loop', /etcd.* lost its data/);
+  expect(fixCommandOf(found)).toContain('"Rejoin cluster"');
   await withActions(async ({ act }) => {
     const { progress } = await act('etcd.rejoin', { on: lost });
-    expect(progress).toMatchObject({ stage: 'done', result: `${lost} is a member again` });
+    expect(progress).toMatchObject({ stage: 'done', result: expect.stringContaining(lost) });
   });
   await waitUntilHealthy(10_000);
   expect((await status()).report.etcd?.quorum).toMatchObject({ size: 3, healthy: 3, canLose: 1 });
@@ -54,7 +54,7 @@ test('a changed Redis master password is reported with the new master, the data 
     master,
     'config set requirepass by-hand\nclient kill type pubsub\nclient kill type normal',
   );
-  const text = /^it wants another password than its container was started with; if it was master before \w+, what/;
+  const text = /master before \w+.* lost/;
   const [, ...args] = fixCommandOf(await waitForFinding('redis.password', text)).split(' ');
   expect((await createRun(process.env)(['docker', ...args])).exitCode).toBe(0);
   await waitUntilHealthy(40_000);
@@ -94,13 +94,11 @@ test('reports when every replica lags too far to take over, and a manually promo
   onTestFinished(async () => void (await thaw()));
   expect(
     await waitForReason(
-      /nobody may take over: patroni\d lacks [\d.]+M and patroni\d lacks .* start the last leader; or promote/,
+      ['patroni.leader-down', 'patroni.no-candidate'],
+      /patroni\d \w+ [\d.]+M .* patroni\d .*maximum_lag_on_failover.*patronictl failover/,
     ),
   ).toBe('down');
-  await eventually(
-    async () => ((await waitForReason(/^no leader: nobody may take over/)) === 'down' ? true : null),
-    40_000,
-  );
+  await eventually(async () => ((await waitForReason('patroni.no-candidate')) === 'down' ? true : null), 40_000);
   await execInService(candidate, `patronictl failover --candidate ${candidate} --force`);
   // Resume only now: the WAL still in flight could let a replica catch up and take over by itself.
   await thaw();
@@ -114,7 +112,7 @@ test('a changed replication password is reported as the reason that replicas do 
   undoAfterTest(() => runInClient('psql', leader, fixCommand));
   await sql(leader, `alter role replicator password 'by-hand'`);
   await sql(leader, 'select pg_terminate_backend(pid) from pg_stat_replication');
-  const refused = /^it cannot stream: its leader refuses the password of replicator$/;
+  const refused = /password .* replicator$/;
   await runInClient('psql', leader, fixCommandOf(await waitForFinding('patroni.stream', refused)));
   await waitUntilHealthy(20_000);
 }, 90_000);
@@ -129,10 +127,9 @@ test('an unused replication slot is reported long before its WAL is dropped, wit
   for (const segment of Array(9).keys()) {
     await sql(leader, `select pg_logical_emit_message(false, 'segment', '${segment}'); select pg_switch_wal()`);
   }
-  const text =
-    /^it keeps 1\d\dM of WAL for the slot cdc_orders, from which nobody has read for .*; from 256M on it is dropped/;
+  const text = /1\d\dM .* cdc_orders\b.* 256M/;
   const found = await waitForFinding('patroni.slots', text);
-  expect(await waitForReason(/\(leader\) keeps 1\d\dM of WAL for the slot cdc_orders, which nobody reads/)).toBe(
+  expect(await waitForReason('patroni.slot-unused', new RegExp(`^${leader} .*1\\d\\dM .* cdc_orders`))).toBe(
     'degraded',
   );
   await execInService(leader, `yes | ${fixCommandOf(found)}`);

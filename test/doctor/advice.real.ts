@@ -11,9 +11,7 @@ test('a Redis master that refuses writes because of min-replicas-to-write is rep
   const master = (await status()).report.redis?.master ?? '';
   undoAfterTest(() => runInClient('redis', master, 'config set min-replicas-to-write 0'));
   await runInClient('redis', master, 'config set min-replicas-to-write 5');
-  expect(await waitForReason(new RegExp(`^${master} \\(master\\) refuses writes: fewer replicas keep up`))).toBe(
-    'down',
-  );
+  expect(await waitForReason('redis.too-few-replicas', new RegExp(`^${master} `))).toBe('down');
 }, 90_000);
 
 test('a Redis replica whose password the master rejects is diagnosed from its log', async () => {
@@ -22,5 +20,5 @@ test('a Redis replica whose password the master rejects is diagnosed from its lo
   const restoreCommand = `REDISCLI_AUTH=$REDIS_PASSWORD redis-cli config set masterauth "$REDIS_PASSWORD"`;
   undoAfterTest(() => execInService(replica, restoreCommand));
   await runInClient('redis', replica, 'config set masterauth by-hand\nclient kill type master');
-  await waitForFinding('redis.link', /^it has no link to its master: its master refuses the password that it has/);
+  await waitForFinding('redis.link', /\(masterauth\)/);
 }, 90_000);

@@ -1,4 +1,5 @@
 import { onTestFinished } from 'vitest';
+import type { ReasonCode } from '../../source/stack/report.ts';
 import type { Diagnosis, Finding } from '../../source/systems/kit/check.ts';
 import { runCli } from '../helpers/cli.ts';
 import { execInService } from '../helpers/drill.ts';
@@ -6,12 +7,12 @@ import { eventually, projectArgs, status, waitUntilHealthy } from '../helpers/st
 
 const reportTimeoutMs = 15_000;
 
-/** Waits until `status` reports a matching reason, and resolves with its level. */
-export const waitForReason = (text: RegExp): Promise<string> =>
+/** Waits until `status` reports a reason with this code (or one of these) and these values. Returns its level. */
+export const waitForReason = (code: ReasonCode | readonly ReasonCode[], values = /./): Promise<string> =>
   eventually(async () => {
     const { reasons } = (await status()).report.verdict;
-    const reason = reasons.find((one) => text.test(one.text));
-    if (reason === undefined) throw new Error(`told is: ${reasons.map((one) => one.text).join('; ') || 'ok'}`);
+    const reason = reasons.find((one) => [code].flat().includes(one.code) && values.test(one.text));
+    if (reason === undefined) throw new Error(`expected ${code}, but the reasons are ${JSON.stringify(reasons)}`);
     return reason.level;
   }, reportTimeoutMs);
 
@@ -23,7 +24,7 @@ export const waitForFinding = (check: string, text: RegExp): Promise<Finding> =>
     const found = findings.find((one) => one.check === check && text.test(one.text));
     if (found !== undefined) return found;
     throw new Error(
-      `found is: ${findings.map((one) => one.text).join('; ') || 'nothing'}; unread: ${unread.join('; ')}`,
+      `expected ${check}, but the findings are: ${findings.map((one) => one.text).join('; ') || 'none'}; unread: ${unread.join('; ')}`,
     );
   }, reportTimeoutMs);
 

@@ -8,7 +8,7 @@ import type { RedisCommand } from '../../source/systems/redis/ask/client.ts';
 import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
 import { runCli } from '../helpers/cli.ts';
 import { ensureStack, eventually } from '../helpers/stack.ts';
-import { project as ailing, injectEtcdProblems, startMisconfiguredStack } from './ailing-stack.ts';
+import { injectEtcdProblems, project as misconfigured, startMisconfiguredStack } from './ailing-stack.ts';
 
 const project = process.env.PAWS_TEST_PROJECT ?? 'paws';
 let access: readonly Access[];
@@ -22,7 +22,7 @@ beforeAll(async () => {
 
 const accessOf = (name: string): Access => {
   const found = access.find(({ member }) => member.name === name);
-  if (found === undefined) throw new Error(`${name} is not there`);
+  if (found === undefined) throw new Error(`member ${name} was not discovered`);
   return found;
 };
 
@@ -93,12 +93,12 @@ test('bad Patroni settings on a running cluster are found, and the findings disa
     retry_timeout: 10,
     postgresql: { use_pg_rewind: false, parameters: { max_connections: connections + 1, synchronous_commit: 'off' } },
   });
-  const waits = new RegExp(`it waits for a restart: max_connections ${connections} → ${connections + 1}$`);
-  await waitForFindingText('patroni.pending-restart', waits);
+  const changedSetting = new RegExp(`: max_connections ${connections} → ${connections + 1}$`);
+  await waitForFindingText('patroni.pending-restart', changedSetting);
   await waitForAllFindings(project, ['patroni.ttl-rule', 'patroni.rewind', 'patroni.synchronous-commit']);
 
   await patch({ pause: true, synchronous_mode: false });
-  const second = await waitForFindingText('patroni.async', /may lose 1\.0M of WAL \(maximum_lag_on_failover\)/);
+  const second = await waitForFindingText('patroni.async', /1\.0M .*maximum_lag_on_failover/);
   expect(second.findings.map(({ check }) => check)).toContain('patroni.paused');
 
   await patch({ ...unset, postgresql });
@@ -156,11 +156,11 @@ test('bad Redis and Sentinel settings on a running cluster are found', async () 
   // Retried below, because a member may time out while other tests run in parallel.
   const wanted = {
     redis: [
-      `${replica}: it has no masterauth, but the nodes want a password`,
-      `${replica}: it takes writes also as a replica`,
-      `${replica}: it drops keys when its memory is full (allkeys-lru)`,
+      expect.stringMatching(`^${replica}: .*masterauth`),
+      expect.stringMatching(`^${replica}: .*accepts writes`),
+      expect.stringMatching(`^${replica}: .*allkeys-lru`),
     ],
-    quorum: [expect.stringContaining(`quorum 5 for ${master} on sentinel2, of 3 voters`)],
+    quorum: [expect.stringMatching(`${master} .*5 of 3 on sentinel2:`)],
     others: [1, 2, 2],
   };
   await eventually(async () => expect(await currentFindings()).toEqual(wanted), 30_000);
@@ -169,25 +169,25 @@ test('bad Redis and Sentinel settings on a running cluster are found', async () 
 test('problems too destructive for the main stack are found on a separate misconfigured stack', async () => {
   onTestFinished(await startMisconfiguredStack(), 30_000);
   await injectEtcdProblems();
-  await waitForAllFindings(ailing, [
+  await waitForAllFindings(misconfigured, [
     ...['etcd.clusters', 'etcd.even-voters', 'etcd.learner', 'etcd.space', 'etcd.term-churn'],
     ...['patroni.patronictl', 'redis.masterauth', 'redis.persistence', 'redis.requirepass'],
     ...['sentinel.auth-pass', 'sentinel.config-file-mount', 'sentinel.config-lost', 'sentinel.even-voters'],
     ...['sentinel.few', 'sentinel.quorum', 'sentinel.timings', 'containers.restart-loop'],
   ]);
   const currentFindings = async () => {
-    const { found, diagnosis } = await examine(ailing);
+    const { found, diagnosis } = await examine(misconfigured);
     expect(JSON.stringify(diagnosis)).not.toContain('ailing-secret');
     return ['containers.restart-loop', 'sentinel.host-names', 'patroni.patronictl'].map(found);
   };
   // Retried below, because a member that times out is missing from the findings.
   const wanted = [
-    [expect.stringMatching(/^paws-ailing-loop-1: it starts again and again .*: Sentinel cannot resolve the host name/)],
+    [expect.stringMatching(/^paws-ailing-loop-1: .* cannot resolve/)],
     expect.arrayContaining([
-      'sentinel1: it knows the master of open as redis3',
-      'sentinel2: it takes names for addresses',
+      expect.stringMatching(/^sentinel1: .* open .* redis3$/),
+      expect.stringMatching(/^sentinel2: .* accepts host names/),
     ]),
-    ['patroni1: patronictl does not start: the Python module cdiff is missing'],
+    [expect.stringMatching(/^patroni1: .*module cdiff/)],
   ];
   await eventually(async () => expect(await currentFindings()).toEqual(wanted), 30_000);
 });

@@ -35,8 +35,8 @@ test('errors that an unresponsive replica logged before its link recovered are n
 });
 
 test('every check has a test case and a unique ID', () => {
-  const tried = new Set(cases.map(({ id }) => id));
-  expect(stackChecks.map(({ id }) => id).filter((id) => !tried.has(id))).toEqual([]);
+  const covered = new Set(cases.map(({ id }) => id));
+  expect(stackChecks.map(({ id }) => id).filter((id) => !covered.has(id))).toEqual([]);
   expect(new Set(stackChecks.map(({ id }) => id)).size).toBe(stackChecks.length);
 });
 

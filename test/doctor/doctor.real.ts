@@ -23,9 +23,9 @@ async function examine(project: string): Promise<{ code: number | null; diagnosi
 test('without an engine the doctor explains how to get one, still checks the machine, and exits 69', async () => {
   const { code, stdout } = await runCli(['doctor'], { env: { DOCKER_HOST: 'unix:///nowhere.sock' } });
   expect(code).toBe(69);
-  expect(stdout).toMatch(/^bad {6}no container engine answers at unix:\/\/\/nowhere\.sock/);
-  expect(stdout).toMatch(/ {2}mend {3}no container engine answers\. \S.*:\n {9}\S/);
-  expect(stdout).toMatch(/^\d+ checks, 1 finding, in .*the machine; there is no stack here$/m);
+  expect(stdout).toMatch(/^bad {6}\S.* unix:\/\/\/nowhere\.sock/);
+  expect(stdout).toMatch(/^ {2}fix {4}\S.*:\n {9}\S/m);
+  expect(stdout).toMatch(/^\d+ checks, 1 finding, .*no stack/m);
   expect(stdout.split('\n').filter((line) => line.length > 100 && !line.startsWith('         '))).toEqual([]);
 });
 
@@ -70,12 +70,12 @@ test('on a custom stack the doctor finds exposed ports, weak passwords, paused a
   const database = `${project}-database-1`;
   expect(found).toEqual(
     expect.arrayContaining([
-      `containers.paused: ${database}: it is paused`,
-      `containers.ended: ${project}-failed-1: it ended with exit code 3`,
-      `containers.default-passwords: ${database}: REDIS_PASSWORD is a password that everybody tries first`,
-      expect.stringMatching(/^containers\.open-ports: .*: 0\.0\.0\.0:\d+ \(its 6379\) is open beyond this machine$/),
-      expect.stringMatching(/^containers\.drift: : .* of database than when it was made$/),
-      expect.stringMatching(/^machine\.address-rules: : 1 address rewriting rule of networks that are gone/),
+      expect.stringMatching(`^containers.paused: ${database}: `),
+      expect.stringMatching(`^containers.ended: ${project}-failed-1: .*code 3$`),
+      expect.stringMatching(`^containers.default-passwords: ${database}: REDIS_PASSWORD `),
+      expect.stringMatching(/^containers\.open-ports: .*: 0\.0\.0\.0:\d+ \(.* 6379\)/),
+      expect.stringMatching(/^containers\.drift: : .* since database was/),
+      expect.stringMatching(/^machine\.address-rules: : .*\b1 NAT rule\b/),
     ]),
   );
   // A restarting container's own port is not a conflict, even between two starts.

@@ -97,9 +97,9 @@ test('each unreadable fact is reported on its own line, and the other facts are 
   const engine = await engineOf({ skew: () => Promise.reject(new Error('no clock')) });
   const { engine: facts, unread } = await readFactsWith({ engine, cli: fakeRun({}) });
   expect(unread.toSorted()).toEqual([
-    'networks of the engine: network: not found',
-    'the engine’s clock: no clock',
-    'what the engine says of itself: info: not found',
+    expect.stringMatching(/clock: no clock$/),
+    expect.stringMatching(/networks: network: not found$/),
+    expect.stringMatching(/information: info: not found$/),
   ]);
   expect(facts).toMatchObject({ version: 'Docker 99', cgroup: null, skewMs: null, networks: [] });
 });
@@ -107,14 +107,8 @@ test('each unreadable fact is reported on its own line, and the other facts are 
 test('the partial output of a command that timed out is ignored', async () => {
   const timingOut: RunSubprocess = async () => ({ exitCode: 124, stdout: '{"ID":"5NAY","Name":"myhost"', stderr: '' });
   const { engine: facts, unread } = await readFactsWith({ run: timingOut, cli: timingOut });
-  const why = 'no answer within 5 s';
-  expect(unread.toSorted()).toEqual([
-    `Compose: ${why}`,
-    `images: ${why}`,
-    `networks of the engine: ${why}`,
-    `what the engine says of itself: ${why}`,
-    `whether the containers are what the compose file says: ${why}`,
-  ]);
+  const topics = ['Compose', 'images', 'networks', 'information', 'compose file'];
+  expect(unread.toSorted()).toEqual(topics.map((topic) => expect.stringMatching(`${topic}: no answer .*5 s$`)));
   expect(facts).toMatchObject({ compose: undefined, drifted: [], staleImages: [] });
 });
 
@@ -135,9 +129,7 @@ test('drift is not checked if another Compose version created the containers, be
   const all = [composeContainer('redis1', 'zzz', { 'com.docker.compose.version': '2.20.2' })];
   const { engine, unread } = await readFactsWith({ all, containers: all });
   expect(engine.drifted).toEqual([]);
-  expect(unread).toEqual([
-    'whether the containers are what the compose file says: Compose 2.20.2 made them and this is 2.26.1-4',
-  ]);
+  expect(unread).toEqual([expect.stringMatching(/compose file: .*2\.20\.2.*2\.26\.1-4/)]);
 });
 
 test('drift of the shipped stack is not checked without its original passwords', async () => {
@@ -151,13 +143,13 @@ test('drift of the shipped stack is not checked without its original passwords',
     project: own,
     containers: [composeContainer('redis1', 'zzz')],
   });
-  await expect(drift).rejects.toThrow('the passwords they were made with are not on this machine');
+  await expect(drift).rejects.toMatchObject({ code: 'precondition.secrets-missing' });
 });
 
 test('an image that was replaced after its container was created is stale', async () => {
   const all = [composeContainer('redis1', 'aaa', { 'com.docker.compose.image': 'sha256:old' })];
   const { engine } = await readFactsWith({ all, containers: all });
-  expect(engine.staleImages).toEqual([{ image: 'redis', why: 'it was replaced since theirs-redis1-1 was made of it' }]);
+  expect(engine.staleImages).toEqual([{ image: 'redis', why: expect.stringContaining('theirs-redis1-1') }]);
   const same = [composeContainer('redis1', 'aaa', { 'com.docker.compose.image': 'new' })];
   expect((await readFactsWith({ all: same, containers: same })).engine.staleImages).toEqual([]);
 });

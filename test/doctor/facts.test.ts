@@ -103,7 +103,7 @@ test('an engine that stops responding is treated as missing, and the machine fac
     project: null,
     connect: async () => ({ ...engine, list }),
     seen: async () => null,
-    compose: () => expect.fail('there is none to ask for'),
+    compose: () => expect.fail('the compose file must not be requested'),
   });
   expect(facts).toMatchObject({ containers: [], noEngine: { said: 'the engine has not answered within 5 s' } });
   expect(facts.machine).not.toBeNull();
@@ -111,13 +111,13 @@ test('an engine that stops responding is treated as missing, and the machine fac
 
 test('each unreadable fact is reported once, with the reason', async () => {
   const unread = createReadFailures(50);
-  const refused = () => Promise.reject(new StackError('refused', 'etcd1 refuses connections'));
+  const refused = () => Promise.reject(new StackError('refused', 'connection refused'));
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();
   expect(await unread.attempt('The status of etcd1', refused)).toBeNull();
-  expect(await unread.attempt('What hangs', () => new Promise(() => {}))).toBeNull();
-  expect(await unread.attempt('What answers', async () => 7)).toBe(7);
+  expect(await unread.attempt('The status of etcd2', () => new Promise(() => {}))).toBeNull();
+  expect(await unread.attempt('The status of etcd3', async () => 7)).toBe(7);
   expect(unread.said()).toEqual([
-    'The status of etcd1: etcd1 refuses connections',
-    'What hangs: What hangs did not answer within 0.2 s',
+    'The status of etcd1: connection refused',
+    expect.stringMatching(/^The status of etcd2: .*did not answer.* 0\.2 s$/),
   ]);
 });

@@ -28,7 +28,7 @@ services:
     image: paws-top/redis
     restart: always
     ports: ["127.0.0.1:21862:6432"]
-    command: [sh, -c, "echo nobody told me where to go; exit 127"]
+    command: [sh, -c, "echo upstream is not configured; exit 127"]
 `;
 
 beforeAll(async () => {
@@ -49,20 +49,20 @@ test('the doctor explains a restart loop, reports no false drift, and does not m
     const { stdout } = await runCli(['doctor', '--json', '--project', project]);
     const diagnosis = JSON.parse(stdout) as Diagnosis;
     // A busy engine may have left some facts unread.
-    const isComplete = diagnosis.unread.every((what) => what.startsWith('The settings of'));
+    const isComplete = diagnosis.unread.every((what) => what.startsWith('Settings of'));
     return isComplete && diagnosis.findings.some(({ check }) => check === 'containers.restart-loop') ? diagnosis : null;
   }, 100_000);
   expect(findings.map(({ check, subject, text, how }) => [check, subject, text, how])).toEqual([
     [
       'containers.restart-loop',
       `${project}-broken-1`,
-      expect.stringMatching(/^it starts again and again \(\d+ restarts?\)/),
-      'it said: nobody told me where to go',
+      expect.stringMatching(/\(\d+ restarts?\)/),
+      expect.stringMatching(/: upstream is not configured$/),
     ],
     [
       'containers.default-passwords',
       `${project}-cache-1`,
-      'ALLOW_EMPTY_PASSWORD lets in without a password',
+      expect.stringMatching(/^ALLOW_EMPTY_PASSWORD /),
       `docker inspect ${project}-cache-1: Config.Env`,
     ],
   ]);
@@ -80,10 +80,10 @@ test('connecting and disconnecting a second network produces only info events', 
   const events = stdout
     .trim()
     .split('\n')
-    .map((line) => JSON.parse(line) as { level: string; text: string });
-  const networkEvents = events.filter(({ text }) => text.includes('network'));
-  expect(networkEvents.map(({ level, text }) => `${level}: ${text}`)).toEqual([
-    `info: cache on network ${name}`,
-    `info: cache off network ${name}`,
+    .map((line) => JSON.parse(line) as { level: string; code: string; subject: string | null; text: string });
+  const networkEvents = events.filter(({ code }) => code.includes('network'));
+  expect(networkEvents).toMatchObject([
+    { level: 'info', code: 'container.network-attached', subject: 'cache', text: expect.stringContaining(name) },
+    { level: 'info', code: 'container.network-detached', subject: 'cache', text: expect.stringContaining(name) },
   ]);
 });

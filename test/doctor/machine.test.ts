@@ -44,9 +44,9 @@ test('timeouts reading container metrics, the Compose version or last log lines 
 
   const looping = containerWith({ container: { name: 'loop', state: 'restarting', restarts: 7 }, pid: null });
   const unread = diagnosisOf({ ...healthyMachine, containers: [looping], lastLines: { loop: null } }).findings;
-  expect(unread.map(({ how }) => how)).toEqual(['what it said last could not be read']);
+  expect(unread.map(({ how }) => how)).toEqual([expect.stringContaining('cannot read')]);
   const silent = diagnosisOf({ ...healthyMachine, containers: [looping], lastLines: { loop: [] } }).findings;
-  expect(silent.map(({ how }) => how)).toEqual(['it said nothing before it ended']);
+  expect(silent.map(({ how }) => how)).toEqual([expect.stringContaining('logged nothing')]);
 });
 
 test('findings never contain a password’s value', () => {
@@ -96,7 +96,7 @@ test.each([
 
 test('unreadable facts produce no findings, with a remote engine or with none', () => {
   const engine = healthyMachine.engine;
-  if (engine === null) throw new Error('the healthy machine has an engine');
+  if (engine === null) throw new Error('the fixture must have an engine');
   const unreadableFacts: DoctorFacts = {
     ...healthyMachine,
     seen: null,

@@ -18,7 +18,7 @@ export function createProxyOperator(access: Access) {
   const journal = new Set<readonly SystemUndo[]>();
 
   /** Probes the proxy and returns the state that a new paws-top process would see. */
-  async function look(): Promise<StackState> {
+  async function readState(): Promise<StackState> {
     const open = await (kind === 'haproxy' ? systems.haproxy.probes.haproxy : systems.pgbouncer.probes.pgbouncer)();
     const probe = open(access, 5_000);
     const value = await probe.ask().finally(() => probe.close());
@@ -30,17 +30,17 @@ export function createProxyOperator(access: Access) {
   }
 
   return {
-    look,
+    readState,
     journal,
     /** Runs an action as the UI does. Rejects if the action is unavailable, is refused, or fails. */
     async act(id: string, { input = '', signal = new AbortController().signal, onJournaled }: Options = {}) {
       const action = (await system.operations()).actions?.below?.find((one) => one.id === id);
       if (action === undefined) throw new Error(`no action ${id}`);
-      const seen = await look();
+      const seen = await readState();
       const fake = fakeActionDependencies(seen.snapshot, { access: [access] });
       const means: ActionDependencies = {
         ...fake.means,
-        until: look,
+        until: readState,
         async keep(_what, undo) {
           const steps = undo as readonly SystemUndo[];
           journal.add(steps);

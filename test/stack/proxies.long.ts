@@ -45,10 +45,8 @@ test('a server can be drained, put into maintenance and made ready again', async
     const input = `primary/${leader}`;
     onTestFinished(async () => void (await waitUntilHealthy(30_000)));
     const { progress } = await act('haproxy.maintenance', { on: 'haproxy', input });
-    expect(progress).toMatchObject({ stage: 'done', result: `${input} is in maintenance` });
-    expect(await waitForReason(/^haproxy has nobody for writes behind primary: no server passes its check$/)).toBe(
-      'down',
-    );
+    expect(progress).toMatchObject({ stage: 'done', result: expect.stringContaining(input) });
+    expect(await waitForReason('haproxy.no-server', /\bprimary\b/)).toBe('down');
     expect((await act('haproxy.ready', { on: 'haproxy', input })).progress).toMatchObject({ stage: 'done' });
     await eventually(async () => ((await routesOf())[0]?.to[0] === leader ? true : null), 10_000);
     expect((await act('haproxy.drain', { on: 'haproxy', input })).progress).toMatchObject({ stage: 'done' });
@@ -59,11 +57,11 @@ test('a server can be drained, put into maintenance and made ready again', async
 test('a pool can be paused and resumed, and waiting clients are reported', async () => {
   await withActions(async ({ act, until }) => {
     const { progress } = await act('pgbouncer.pause', { on: 'pgbouncer' });
-    expect(progress).toMatchObject({ stage: 'done', result: 'pgbouncer is paused: its clients wait' });
+    expect(progress).toMatchObject({ stage: 'done', result: expect.stringContaining('paused') });
     onTestFinished(async () => void (await waitUntilHealthy(30_000)));
-    expect(await waitForReason(/^pgbouncer is paused: its clients wait until it is resumed$/)).toBe('down');
+    expect(await waitForReason('pgbouncer.paused')).toBe('down');
     const client = execInService('patroni1', psql(6432, 'select 1'));
-    await until(({ report }) => (report.pgbouncer?.members[0]?.waiting ?? 0) > 0, 'a client that waits');
+    await until(({ report }) => (report.pgbouncer?.members[0]?.waiting ?? 0) > 0, 'a client is waiting');
     expect((await act('pgbouncer.resume', { on: 'pgbouncer' })).progress).toMatchObject({ stage: 'done' });
     expect(await client).toBe('1');
     expect((await act('pgbouncer.reconnect', { on: 'pgbouncer' })).progress).toMatchObject({ stage: 'done' });
@@ -74,7 +72,7 @@ test('a pool can be paused and resumed, and waiting clients are reported', async
 const submitAction = (server: string, action: string) =>
   withActionDependencies(async ({ access }) => {
     const haproxyAccess = (await access()).find(({ member }) => member.system === 'haproxy');
-    if (haproxyAccess === undefined) throw new Error('no way to haproxy');
+    if (haproxyAccess === undefined) throw new Error('HAProxy was not discovered');
     const page = openStatistics(haproxyAccess);
     await page.order(new URLSearchParams({ s: server, action, b: 'primary' }).toString()).finally(() => page.close());
   });
@@ -105,13 +103,13 @@ test('writes and sessions that still go to a former leader are reported', async 
   onTestFinished(restoreProxy);
   await eventually(async () => (others.includes(await leaderOf()) ? true : null), 60_000);
   const next = await leaderOf();
-  expect(await waitForReason(new RegExp(`^haproxy sends writes \\(primary\\) to ${leader}, but ${next} leads$`))).toBe(
+  expect(await waitForReason('haproxy.writes-miss-leader', new RegExp(`primary.* ${leader}\\b.* ${next}$`))).toBe(
     'degraded',
   );
   await submitAction(leader, 'drain');
   await submitAction(next, 'ehlth');
-  const left = new RegExp(`^1 session of primary is still open at ${leader}, but ${next} leads$`);
-  expect(await waitForReason(left)).toBe('degraded');
+  const values = new RegExp(` 1 session .* ${leader}\\b.*primary.* ${next}$`);
+  expect(await waitForReason('haproxy.stale-sessions', values)).toBe('degraded');
   await resume();
 }, 240_000);
 
@@ -144,8 +142,8 @@ test('a pool that still points at the former leader is reported', async () => {
     return now === leader || now === '' ? null : now;
   }, 30_000);
   await execInService(leader, psql(6432, 'select 1'));
-  const text = new RegExp(`^pgbouncer has 1 connection to ${leader} and none to ${next}, which leads$`);
-  expect(await waitForReason(text)).toBe('degraded');
+  const values = new RegExp(` 1 connection .*${leader}\\b.*${next}`);
+  expect(await waitForReason('pgbouncer.no-leader-connection', values)).toBe('degraded');
 }, 120_000);
 
 test('in a switchover, the downtime through each proxy is within its prediction', async () => {
@@ -162,25 +160,25 @@ test('in a switchover, the downtime through each proxy is within its prediction'
 
 test('when the leader is killed, the measured downtime through each proxy matches that of an external client', async () => {
   const proxyAddresses = { haproxy: { host: '172.28.5.1', port: 5000 }, pgbouncer: { host: '172.28.5.2', port: 6432 } };
-  const outsiders = await Promise.all(
+  const externalClients = await Promise.all(
     (['haproxy', 'pgbouncer'] as const).map(async (system) => ({
       system,
-      its: await startIndependentClient(proxyAddresses[system]),
+      client: await startIndependentClient(proxyAddresses[system]),
     })),
   );
-  for (const { its } of outsiders) onTestFinished(() => its.remove());
+  for (const { client } of externalClients) onTestFinished(() => client.remove());
   const run = await runDrillWithReport('patroni-leader-kill');
   expect(run).toMatchObject({ code: 0, report: { verdict: 'passed' } });
   await okReport();
   const direct = resultOf(run.report, 'patroni').outageMs ?? 0;
-  for (const { system, its } of outsiders) {
-    const acks = await its.stop();
-    const outsiderGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
+  for (const { system, client } of externalClients) {
+    const acks = await client.stop();
+    const externalGapMs = longestGap(acks, Date.parse(run.report.injectedAt ?? ''));
     const { outageMs, writes } = resultOf(run.report, system);
     process.stdout.write(
-      `outage: direct ${direct} ms, through ${system} ${outageMs} ms, by an outsider there ${outsiderGapMs} ms\n`,
+      `outage: direct ${direct} ms, through ${system} ${outageMs} ms, seen by an external client ${externalGapMs} ms\n`,
     );
     expect(writes).toMatchObject({ lost: 0, unexpected: 0 });
-    expectWithinMs(Math.abs(outsiderGapMs - (outageMs ?? 0)), 300);
+    expectWithinMs(Math.abs(externalGapMs - (outageMs ?? 0)), 300);
   }
 }, 240_000);

@@ -78,7 +78,7 @@ test.each(probed)(
     const probe = await open(system, server.port);
     const error = await expectProbeFailure(probe);
     expect(error.kind).toBe('timeout');
-    expect(error.message).toMatch(/did not answer within 0.3 s$/);
+    expect(error.message).toMatch(/ 0\.3 s$/);
     expect(error.tookMs).toBeGreaterThanOrEqual(timeoutMs - 20);
     await expect.poll(server.open).toBe(0);
 

@@ -7,7 +7,7 @@ export type DifferenceLevel = Difference['level'];
 
 /** Creates the event for a change between two reports. The code's prefix is the event's source. */
 export const createDifference = (
-  code: `${SystemName}.${string}` | SystemName,
+  code: `${SystemName}.${string}`,
   level: DifferenceLevel,
   text: string,
   subject: string | null = null,
@@ -15,7 +15,7 @@ export const createDifference = (
   source: code.split('.', 1)[0] as SystemName,
   subject,
   level,
-  code: code as `${string}.${string}`,
+  code,
   text,
 });
 

@@ -92,8 +92,7 @@ function problemTextsOf(row: RowReading, view: StackView, now: number): readonly
   if (row.reading === 'failed') {
     const silence = age === null ? 'never answered' : `no answer for ${duration(age)}`;
     // Omit a timeout error, because `no answer` already conveys it.
-    const why =
-      row.error === undefined || row.error.startsWith('no answer') ? [] : [`✖ ${silence} · ${sanitizeText(row.error)}`];
+    const why = row.error === undefined || row.code === 'timeout' ? [] : [`✖ ${silence} · ${sanitizeText(row.error)}`];
     const short = age === null ? '✖ no answer' : `✖ no answer ${duration(age)}`;
     return [...why, `✖ ${silence}`, short, '✖ no answer'].map((text) => span(text, 'strong'));
   }

@@ -10,7 +10,7 @@ import { noControl } from '../../helpers/fake-control.ts';
 /** A fake engine that only serves files, and records which paths are read. */
 function engineWith(files: Record<string, string> = {}, parts: Partial<Engine> = {}): Engine & { reads: string[] } {
   const reads: string[] = [];
-  const unused = () => expect.fail('discovery has no use for this');
+  const unused = () => expect.fail('discovery must not call this');
   return {
     reads,
     address: 'unix:///var/run/docker.sock',
@@ -107,7 +107,7 @@ test('a temporarily unreadable file leaves the member without a password, and is
 });
 
 test('files are still read when the engine rejects commands in containers', async () => {
-  const refuse = () => Promise.reject(new StackError('rejected', 'no ps, no cat, or a proxy that only reads'));
+  const refuse = () => Promise.reject(new StackError('rejected', 'no ps, no cat, or a read-only socket proxy'));
   const files = { '/p.yml': 'restapi: { listen: "0.0.0.0:8010" }' };
   const engine = engineWith(files, { processes: refuse, control: { ...noControl, command: refuse } });
   const patroni = member('p', 'pg', {
@@ -236,12 +236,12 @@ test('the topology is empty when there is nothing to monitor', async () => {
 
 test('containers without a project form a group with the containers on their network', async () => {
   const on = (name: string) => [{ name, address: '10.0.0.1', aliases: [] }];
-  const loose = [
+  const standalone = [
     member(null, 'r1', { networks: on('demo'), container: { service: null, name: 'r1' } }),
     member(null, 'proxy', { argv: ['envoy'], networks: on('demo'), container: { service: null, name: 'proxy' } }),
     member(null, 'web', { argv: ['nginx'], networks: on('bridge'), container: { service: null, name: 'web' } }),
   ];
-  const topology = await stackOf(loose);
+  const topology = await stackOf(standalone);
   expect(topology.stack).toBe('demo');
   expect(topology.containers.map(({ name, role }) => [name, role])).toEqual([
     ['proxy', null],
@@ -252,8 +252,8 @@ test('containers without a project form a group with the containers on their net
 
 test("a container started by hand on a stack's network does not hide that stack", async () => {
   const networks = [{ name: 'demo', address: '10.0.0.1', aliases: [] }];
-  const loose = member(null, 'r1', { networks, container: { service: null, name: 'r1' } });
-  const topology = await stackOf([loose, member('demo', 'a', { networks })], 'demo');
+  const standalone = member(null, 'r1', { networks, container: { service: null, name: 'r1' } });
+  const topology = await stackOf([standalone, member('demo', 'a', { networks })], 'demo');
   expect(topology.containers.map(({ name }) => name)).toEqual(['demo-a-1']);
 });
 
@@ -282,8 +282,8 @@ test('of a container and its replacement, only the newer one is listed', async (
     labels,
     container: { id: 'old', name: 'abc_p-a-1', state: 'exited', startedAt: null },
   });
-  const young = member('p', 'a', { labels, container: { id: 'new', name: 'p-a-1', startedAt: 5 } });
-  expect((await stackOf([young, old])).containers.map(({ id }) => id)).toEqual(['new']);
+  const replacement = member('p', 'a', { labels, container: { id: 'new', name: 'p-a-1', startedAt: 5 } });
+  expect((await stackOf([replacement, old])).containers.map(({ id }) => id)).toEqual(['new']);
 });
 
 test('names are sorted in natural numeric order', async () => {

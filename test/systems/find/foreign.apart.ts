@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
+import { passwordNotFoundText } from '../../../source/base/presence.ts';
 import { etcdService, foreignStack, patroniFile, waitForHealthyReport } from '../../helpers/foreign-stack.ts';
 import { eventually, status } from '../../helpers/stack.ts';
 
@@ -58,7 +59,9 @@ services:${main}
   expect(linked.redis?.master).toBe('main');
   expect(linked.verdict).toMatchObject({
     level: 'degraded',
-    reasons: [{ member: 'main', text: 'main (master) asks for a password, and none was found' }],
+    reasons: [
+      { member: 'main', code: 'redis.member-unauthorized', text: expect.stringContaining(passwordNotFoundText) },
+    ],
   });
 });
 
@@ -134,7 +137,7 @@ services:${etcdService}
     entrypoint: [bash, /entrypoint.sh]
     command: [supervisord, -n]
     volumes: ["./patroni.yml:/patroni.yml:ro", "./entrypoint.sh:/entrypoint.sh:ro"]
-  template: # of the same image, and runs nothing of it
+  template: # has the same base image, but does not run Patroni
     image: my-patroni-template
     build: { dockerfile_inline: FROM paws-top/patroni }
     command: [bash, -c, "while :; do read -t 1 < <(:); done"]`,

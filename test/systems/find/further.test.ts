@@ -34,12 +34,12 @@ test.each([
   ['by its program', 'acme/edge', ['docker-entrypoint.sh', 'haproxy', '-f', '/h.cfg'], [5432, 8008], 'haproxy'],
   ["in another system's image", 'patroni', ['/bin/sh', '/entrypoint.sh', 'haproxy'], [], 'haproxy'],
   ['by its image', 'acme/haproxy:3', ['/srv/boot'], [5432, 8008], 'haproxy'],
-  ['of Bitnami', 'bitnami/haproxy', ['/opt/bitnami/scripts/haproxy/run.sh'], [], 'haproxy'],
+  ['in a Bitnami image', 'bitnami/haproxy', ['/opt/bitnami/scripts/haproxy/run.sh'], [], 'haproxy'],
   ['by its port', 'acme/edge', ['/srv/boot'], [8404], 'haproxy'],
-  ['an application', 'acme/app', ['/srv/boot'], [], 'app'],
-  ['not what serves it', 'acme/haproxy-exporter', ['/srv/boot'], [8404], null],
-  ['not what it runs beside', 'redis:8', ['redis-server'], [6379], 'redis'],
-  ['not an image of two, of which one is no member', 'acme/redis-api', ['/srv/boot'], [6379], null],
+  ['by a keyword that usually marks a helper', 'acme/app', ['/srv/boot'], [], 'app'],
+  ['but not its exporter', 'acme/haproxy-exporter', ['/srv/boot'], [8404], null],
+  ['but not a different system', 'redis:8', ['redis-server'], [6379], 'redis'],
+  ['but not an image whose name ends in a helper keyword', 'acme/redis-api', ['/srv/boot'], [6379], null],
 ])('recognises an additional system: %s', (_, image, argv, ports, role) => {
   expect(recognise(containerWith({ container: { image }, argv, ports: ports.map(port) }))).toBe(role);
 });

@@ -77,5 +77,5 @@ redis: { members: ["${cache}"], password: "\${CACHE}" }
 test('a drill that needs a container engine fails with an explanation', async () => {
   const { stdout, code } = await run('drill', 'patroni-leader-kill', '--yes-remote');
   expect(code).toBe(2);
-  expect(stdout).toContain('is known by its address alone: this needs the engine that its container runs on');
+  expect(stdout).toMatch(/pg\d\s.*address.*container\s+engine/s);
 });

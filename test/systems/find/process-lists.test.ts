@@ -18,34 +18,34 @@ const runningRedis = async () => {
   engine.processes = vi.fn(async () => [{ owner: '0:0', argv: ['redis-server', '*:6379'] }]);
   const discover = async (one: ContainerDetails) =>
     (await survey(engine, [one], { project: 'paws' })).topology.members.map(({ name }) => name);
-  return { engine, look: discover };
+  return { engine, discover };
 };
 
 test.each(['exited', 'paused'] as const)(
   'remembers a member identified by its processes when its container is %s',
   async (state) => {
-    const { engine, look } = await runningRedis();
+    const { engine, discover } = await runningRedis();
     const before = supervised();
-    expect(await look(before)).toEqual(['db']);
+    expect(await discover(before)).toEqual(['db']);
     engine.processes = async () => {
-      throw new StackError('rejected', 'it does not run');
+      throw new StackError('rejected', 'the container is not running');
     };
     const startedAt = state === 'exited' ? null : before.container.startedAt;
-    expect(await look(supervised({ state, startedAt }))).toEqual(['db']);
+    expect(await discover(supervised({ state, startedAt }))).toEqual(['db']);
   },
 );
 
 test('keeps a member when the engine times out once', async () => {
   vi.useFakeTimers({ toFake: ['Date'] });
   try {
-    const { engine, look } = await runningRedis();
+    const { engine, discover } = await runningRedis();
     const one = supervised();
-    expect(await look(one)).toEqual(['db']);
+    expect(await discover(one)).toEqual(['db']);
     vi.setSystemTime(Date.now() + 20_000);
     engine.processes = async () => {
       throw new StackError('timeout', 'no answer');
     };
-    expect(await look(one)).toEqual(['db']);
+    expect(await discover(one)).toEqual(['db']);
   } finally {
     vi.useRealTimers();
   }
@@ -84,8 +84,8 @@ test('remembers a member discovered from its etcd key when etcd is no longer ava
 });
 
 test('identifies a container that crashes at startup by its image', async () => {
-  const { engine, look } = await runningRedis();
+  const { engine, discover } = await runningRedis();
   engine.processes = async () => [{ owner: '0:0', argv: ['bash', '/srv/boot'] }];
-  expect(await look(supervised({ image: 'shop/redis' }))).toEqual(['db']);
-  expect(await look(supervised({ image: 'shop/redis', state: 'exited', startedAt: null }))).toEqual(['db']);
+  expect(await discover(supervised({ image: 'shop/redis' }))).toEqual(['db']);
+  expect(await discover(supervised({ image: 'shop/redis', state: 'exited', startedAt: null }))).toEqual(['db']);
 });

@@ -54,7 +54,7 @@ const cases: Case[] = [
   },
   // etcd
   {
-    what: 'etcd of CoreOS with flags',
+    what: 'CoreOS etcd with flags',
     image: 'registry.example/coreos/etcd:v3.5.11',
     argv: ['/usr/local/bin/etcd', '--name=etcd1', '--listen-client-urls=http://0.0.0.0:2379'],
     role: 'etcd',
@@ -66,7 +66,7 @@ const cases: Case[] = [
     role: 'etcd',
   },
   {
-    what: 'etcd of Bitnami',
+    what: 'Bitnami etcd',
     image: 'bitnami/etcd:3.5',
     argv: bitnami('etcd'),
     env: { ALLOW_NONE_AUTHENTICATION: 'yes' },
@@ -79,7 +79,7 @@ const cases: Case[] = [
     role: 'etcd',
   },
   {
-    what: 'etcd that only ports give away',
+    what: 'etcd by its ports alone',
     image: 'acme/coordination',
     argv: ['/srv/boot'],
     ports: [2379, 2380],
@@ -117,7 +117,7 @@ const cases: Case[] = [
     role: 'patroni',
   },
   {
-    what: 'Patroni that only ports give away',
+    what: 'Patroni by its ports alone',
     image: 'acme/db',
     argv: ['/srv/boot'],
     ports: [5432, 8008],
@@ -139,7 +139,7 @@ const cases: Case[] = [
   },
   { what: 'PostgreSQL on its own', image: 'postgres:16', argv: [entrypoint, 'postgres'], ports: [5432], role: null },
   {
-    what: 'repmgr is no Patroni',
+    what: 'repmgr as a non-member',
     image: 'bitnami/postgresql-repmgr',
     argv: bitnami('postgresql-repmgr'),
     ports: [5432],
@@ -168,22 +168,22 @@ const cases: Case[] = [
     role: 'redis',
   },
   {
-    what: 'Redis by a shell line',
+    what: 'Redis started by a shell command',
     image: 'redis:7',
     argv: [entrypoint, 'sh', '-c', 'redis-server --requirepass "$REDIS_PASSWORD" --replicaof redis-master 6379'],
     role: 'redis',
   },
-  { what: 'Redis of Bitnami', image: 'bitnamilegacy/redis:7.2', argv: bitnami('redis'), role: 'redis' },
+  { what: 'Bitnami Redis', image: 'bitnamilegacy/redis:7.2', argv: bitnami('redis'), role: 'redis' },
   { what: 'Valkey', image: 'valkey/valkey:8', argv: [entrypoint, 'valkey-server'], role: 'redis' },
   {
-    what: 'Redis with a start script of its own',
+    what: 'Redis with a custom start script',
     image: 'acme/redis-node',
     argv: ['/start'],
     ports: [6379],
     role: 'redis',
   },
   {
-    what: 'redis-cli making a cluster',
+    what: 'redis-cli creating a cluster',
     image: 'redis:7',
     argv: [entrypoint, 'redis-cli', '--cluster', 'create'],
     ports: [6379],
@@ -219,7 +219,7 @@ const cases: Case[] = [
     role: 'sentinel',
   },
   {
-    what: 'Sentinel of Bitnami',
+    what: 'Bitnami Sentinel',
     image: 'bitnami/redis-sentinel:7.2',
     argv: bitnami('redis-sentinel'),
     ports: [26379],
@@ -238,7 +238,7 @@ const cases: Case[] = [
     role: 'sentinel',
   },
   {
-    what: 'Sentinel with a start script of its own',
+    what: 'Sentinel with a custom start script',
     image: 'acme/redis',
     argv: ['/etc/sentinel/start'],
     ports: [6379],
@@ -246,30 +246,30 @@ const cases: Case[] = [
   },
   // Others, and labels
   {
-    what: 'an application that uses them all',
+    what: 'a client application',
     image: 'acme/shop-api',
     argv: ['node', 'server.js'],
     env: { REDIS_HOST: 'redis' },
     ports: [8080],
     role: null,
   },
-  { what: 'a container that says nothing', image: '', argv: [], role: null },
+  { what: 'a container without an image name or command', image: '', argv: [], role: null },
   {
-    what: 'our label makes it certain',
+    what: 'a system from the paws-top label',
     image: 'x',
     argv: ['/x'],
     labels: { 'paws-top.system': 'sentinel' },
     role: 'sentinel',
   },
   {
-    what: 'only our label makes a backend',
+    what: 'a backend from the paws-top label',
     image: 'x',
     argv: ['node'],
     labels: { 'paws-top.system': 'backend' },
     role: 'backend',
   },
   {
-    what: 'our label can also deny',
+    what: 'a non-member from the paws-top label',
     image: 'redis',
     argv: ['redis-server'],
     labels: { 'paws-top.system': 'none' },
@@ -292,19 +292,15 @@ const running = (...lines: string[]) => lines.map((line) => ({ owner: '0:0', arg
 
 test.each<[string, string[], ContainerRole]>([
   ['Patroni under supervisord', ['supervisord -n', '/usr/bin/python3 /usr/bin/patroni /patroni.yml'], 'patroni'],
-  [
-    'Patroni with an etcd and a proxy of its own',
-    ['haproxy -f /h.cfg', 'etcd', 'python3 -m patroni /p.yml'],
-    'patroni',
-  ],
-  ['Redis by the title that it gives itself', ['bash /boot', 'redis-server *:6379'], 'redis'],
-  ['a Sentinel by its title', ['bash /boot', 'redis-server *:26379 [sentinel]'], 'sentinel'],
-  ['a template that runs nothing, whatever its image is called', ['bash /boot', 'sleep infinity'], null],
+  ['Patroni next to etcd and HAProxy', ['haproxy -f /h.cfg', 'etcd', 'python3 -m patroni /p.yml'], 'patroni'],
+  ['Redis by its process title', ['bash /boot', 'redis-server *:6379'], 'redis'],
+  ['a Sentinel by its process title', ['bash /boot', 'redis-server *:26379 [sentinel]'], 'sentinel'],
+  ['an idle container is no member, despite its image name', ['bash /boot', 'sleep infinity'], null],
 ])('the running processes determine the role: %s', (_, lines, role) => {
   const details = containerWith({ container: { image: 'my-patroni-template' }, argv: ['supervisord', '-n'] });
   expect(recognise({ ...details, processes: running(...lines) })).toBe(role);
-  const young = { ...details.container, startedAt: Date.now() };
-  expect(recognise({ ...details, container: young, processes: running('bash /boot') })).toBe('patroni');
+  const justStarted = { ...details.container, startedAt: Date.now() };
+  expect(recognise({ ...details, container: justStarted, processes: running('bash /boot') })).toBe('patroni');
 });
 
 test.each([

@@ -119,9 +119,9 @@ test('init writes its file next to the compose file, and that file does not chan
 
 test('a member that is both listed by address and found as a container appears once', async () => {
   const inFolder = { 'com.docker.compose.project.working_dir': folder };
-  writeFileSync(join(folder, '.paws-top.yaml'), 'redis: { members: { cache: "10.0.0.1", far: "10.0.0.2" } }');
+  writeFileSync(join(folder, '.paws-top.yaml'), 'redis: { members: { cache: "10.0.0.1", remote: "10.0.0.2" } }');
   const { members } = await discover(container('cache', 'redis', ['redis-server'], inFolder));
-  expect(members.filter(({ system }) => system === 'redis').map(({ name }) => name)).toEqual(['cache', 'far']);
+  expect(members.filter(({ system }) => system === 'redis').map(({ name }) => name)).toEqual(['cache', 'remote']);
 });
 
 test('the config file can mark a service as a backend and may end in .yml', async () => {
@@ -132,13 +132,16 @@ test('the config file can mark a service as a backend and may end in .yml', asyn
 });
 
 test.each([
-  ['services: { odd: mysql }', /"mysql" \(valid: etcd, patroni/],
-  ['redis: { password: x }', /"redis.members" is missing/],
-  ['redis: { members: [a], password: $NO_SUCH_VARIABLE }', /"redis.password" names a variable that is not set/],
-  ['- a list', /line 1: the file must be a mapping/],
-])('rejects the config %s with a clear error', async (text, message) => {
+  ['services: { odd: mysql }', 'usage.invalid-value', /"mysql" .*etcd, patroni/],
+  ['redis: { password: x }', 'usage.missing-key', /"redis.members"/],
+  ['redis: { members: [a], password: $NO_SUCH_VARIABLE }', 'usage.unset-variable', /"redis.password"/],
+  ['- a list', 'usage.invalid-value', /line 1: .* mapping/],
+])('rejects the config %s with the code %s', async (text, code, values) => {
   writeFileSync(join(folder, '.paws-top.yaml'), text);
-  await expect(discover(store({ 'com.docker.compose.project.working_dir': folder }))).rejects.toThrow(message);
+  await expect(discover(store({ 'com.docker.compose.project.working_dir': folder }))).rejects.toMatchObject({
+    code,
+    message: expect.stringMatching(values),
+  });
 });
 
 test('ignores the config file of a project that is not being monitored', async () => {

@@ -10,7 +10,7 @@ test('finds the address and credentials of the statistics page', () => {
 frontend stats
   bind 0.0.0.0:7000 ssl crt /x.pem
   stats uri /stats
-  stats auth "ops:\${SECRET}" # not ours to print`;
+  stats auth "ops:\${SECRET}" # a trailing comment`;
   expect(parse(text, { SECRET: 'a b:c' }).stats).toEqual({
     port: 7000,
     tls: true,

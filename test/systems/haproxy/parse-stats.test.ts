@@ -24,5 +24,7 @@ test('parses which servers receive traffic and the check results of the others',
 });
 
 test('a response that is not HAProxy statistics throws an error', () => {
-  expect(() => parseStats('<html>', { routes: {} }, 'haproxy')).toThrow(/haproxy/);
+  expect(() => parseStats('<html>', { routes: {} }, 'haproxy')).toThrow(
+    expect.objectContaining({ code: 'garbage.not-stats', message: expect.stringContaining('haproxy') }),
+  );
 });

@@ -24,11 +24,11 @@ const read = Object.assign(readFirst, { list });
 const poll = <T>(getValue: () => T) => expect.poll(getValue, { timeout: 15_000 });
 
 /** A stand-in for Patroni's REST API. */
-async function member(leads: boolean) {
-  const server = createServer((_request, response) => response.writeHead(role.leads ? 200 : 503).end());
+async function member(isLeader: boolean) {
+  const server = createServer((_request, response) => response.writeHead(role.isLeader ? 200 : 503).end());
   await once(server.listen(0, '127.0.0.1'), 'listening');
   onTestFinished(() => void server.close());
-  const role = { leads, port: (server.address() as AddressInfo).port };
+  const role = { isLeader, port: (server.address() as AddressInfo).port };
   return role;
 }
 
@@ -71,7 +71,7 @@ frontend admin from web
   const listenConfig = await listenConfigOf(server.args);
   if (listenConfig?.port == null) throw new Error('no statistics page was found');
   const operator = createProxyOperator(accessTo(listenConfig.port, 'haproxy', { ...listenConfig, postgres: null }));
-  const row = async () => (await operator.look()).report.haproxy?.members[0];
+  const row = async () => (await operator.readState()).report.haproxy?.members[0];
   const receivers = async () => (await row())?.routes[0]?.to;
   await poll(receivers).toEqual(['patroni1']);
   return {
@@ -80,8 +80,8 @@ frontend admin from web
     files,
     one,
     two,
-    door: listenConfig,
-    doorOf: listenConfigOf,
+    listenConfig,
+    listenConfigOf,
     writesPort,
     row,
     receivers,
@@ -89,32 +89,32 @@ frontend admin from web
 }
 
 test('reads a configuration from several files or from a directory', async () => {
-  const { server, door, doorOf, writesPort, row } = await proxy();
-  expect(door).toMatchObject({ port: server.port, path: '/page', told: { primary: { port: writesPort } } });
-  expect(await doorOf(['-f', server.folder])).toEqual(door);
-  expect(await doorOf(['-C', server.folder, '--', '10-defaults.cfg', '20-proxies.cfg'])).toEqual(door);
+  const { server, listenConfig, listenConfigOf, writesPort, row } = await proxy();
+  expect(listenConfig).toMatchObject({ port: server.port, path: '/page', told: { primary: { port: writesPort } } });
+  expect(await listenConfigOf(['-f', server.folder])).toEqual(listenConfig);
+  expect(await listenConfigOf(['-C', server.folder, '--', '10-defaults.cfg', '20-proxies.cfg'])).toEqual(listenConfig);
   expect(await row()).toMatchObject({ routes: [{ name: 'primary', wants: 'writes' }] });
   expect((await row())?.withheld).toBeUndefined();
 });
 
-test('draining a server that is DOWN succeeds, is reported, and is undone by "Server back"', async () => {
-  const { act, look, row, receivers, two, journal } = await proxy();
+test('draining a server that is DOWN succeeds, is reported, and is undone by "Enable server"', async () => {
+  const { act, readState, row, receivers, two, journal } = await proxy();
   const input = 'primary/patroni2';
   await act('haproxy.drain', { input });
   expect(journal.size).toBe(0);
   expect((await row())?.withheld).toEqual([{ backend: 'primary', server: 'patroni2', state: 'drain' }]);
-  expect((await look()).report.haproxy?.verdict).toBe('degraded');
+  expect((await readState()).report.haproxy?.verdict).toBe('degraded');
   await act('haproxy.ready', { input });
   expect((await row())?.withheld).toBeUndefined();
-  two.leads = true;
+  two.isLeader = true;
   await poll(receivers).toEqual(['patroni1', 'patroni2']);
 });
 
 test('a drain is still reported after the server goes DOWN, and no longer after HAProxy restarts', async () => {
-  const { act, look, row, one, server, files } = await proxy();
+  const { act, readState, row, one, server, files } = await proxy();
   await act('haproxy.drain', { input: 'primary/patroni1' });
-  one.leads = false;
-  const status = async () => (await look()).snapshot.haproxy?.[0]?.reading.value?.routes[0]?.servers[0]?.status;
+  one.isLeader = false;
+  const status = async () => (await readState()).snapshot.haproxy?.[0]?.reading.value?.routes[0]?.servers[0]?.status;
   await poll(status).toBe('DOWN');
   expect((await row())?.withheld).toMatchObject([{ server: 'patroni1', state: 'drain' }]);
   await server.stop();
@@ -148,7 +148,10 @@ test('a drain that times out stays in the journal until it is healed', async () 
 
 test('a page without "stats admin" leaves nothing in the journal', async () => {
   const { act, journal, row } = await proxy({ admin: '' });
-  await expect(act('haproxy.drain', { input: 'primary/patroni2' })).rejects.toThrow(/stats admin.*not in effect/);
+  await expect(act('haproxy.drain', { input: 'primary/patroni2' })).rejects.toMatchObject({
+    code: 'rejected.stats-read-only',
+    message: expect.stringContaining('not in effect'),
+  });
   expect(journal.size).toBe(0);
   expect((await row())?.withheld).toBeUndefined();
 });

@@ -13,7 +13,8 @@ const withHaproxy = (...args: Parameters<typeof haproxyMember>) => {
   };
 };
 const reasonsOf = (snapshot: Parameters<typeof report>[0]) =>
-  report(snapshot).verdict.reasons.map(({ level, text }) => `${level}: ${text}`);
+  report(snapshot).verdict.reasons.map(({ code, level, member, text }) => [code, level, member, text]);
+const reason = (code: string, level: string, values: RegExp) => [code, level, 'haproxy', expect.stringMatching(values)];
 
 test('reports no problem when writes go only to the leader', () => {
   expect(reasonsOf(withHaproxy('patroni2'))).toEqual([]);
@@ -25,36 +26,44 @@ test('reports no problem when writes go only to the leader', () => {
 
 test('is degraded when writes go to a member that is not the leader', () => {
   expect(reasonsOf(withHaproxy('patroni3'))).toEqual([
-    'degraded: haproxy sends writes (primary) to patroni3, but patroni2 leads',
+    reason('haproxy.writes-miss-leader', 'degraded', /primary.* patroni3\b.* patroni2$/),
   ]);
   expect(reasonsOf(withHaproxy('patroni3', { wants: 'reads' }))).toEqual([]);
   expect(reasonsOf(withHaproxy('patroni2', {}, { status: 'UP' }))).toEqual([
-    'degraded: haproxy sends writes (primary) to patroni1 and patroni3, too, but only patroni2 leads',
+    reason('haproxy.writes-to-replica', 'degraded', /primary.* patroni1 and patroni3\b.* patroni2$/),
   ]);
 });
 
 test('a route without servers is down for writes and degraded for reads', () => {
-  expect(reasonsOf(withHaproxy(null))).toEqual([
-    'down: haproxy has nobody for writes behind primary: no server passes its check',
-  ]);
+  expect(reasonsOf(withHaproxy(null))).toEqual([reason('haproxy.no-server', 'down', /writes .* primary/)]);
   expect(reasonsOf(withHaproxy(null, { wants: 'reads' }, { status: 'MAINT' }))).toEqual([
-    'degraded: haproxy has nobody for reads behind primary: all are in maintenance',
+    reason('haproxy.all-servers-disabled', 'degraded', /reads .* primary/),
+  ]);
+});
+
+test.each([
+  ['DRAIN', 'haproxy.server-drained'],
+  ['MAINT', 'haproxy.server-in-maintenance'],
+])('reports each server in the state %s', (status, code) => {
+  expect(reasonsOf(withHaproxy('patroni2', {}, { status }))).toEqual([
+    reason(code, 'degraded', /primary\/patroni1/),
+    reason(code, 'degraded', /primary\/patroni3/),
   ]);
 });
 
 test('reports sessions that are still open on a former leader', () => {
   expect(reasonsOf(withHaproxy('patroni2', {}, { sessions: 1 }))).toEqual([
-    'degraded: 1 session of primary is still open at patroni1, but patroni2 leads',
-    'degraded: 1 session of primary is still open at patroni3, but patroni2 leads',
+    reason('haproxy.stale-sessions', 'degraded', /1 session .* patroni1\b.*primary.* patroni2$/),
+    reason('haproxy.stale-sessions', 'degraded', /1 session .* patroni3\b.*primary.* patroni2$/),
   ]);
 });
 
 test('does not judge the routing of writes while Patroni is unresponsive', () => {
-  const quiet = having(
+  const unresponsive = having(
     withHaproxy('patroni3'),
     silent('patroni1', 9_000),
     silent('patroni2', 9_000),
     silent('patroni3', 9_000),
   );
-  expect(reasonsOf(quiet).filter((text) => text.includes('haproxy'))).toEqual([]);
+  expect(reasonsOf(unresponsive).filter(([code]) => code?.startsWith('haproxy.'))).toEqual([]);
 });

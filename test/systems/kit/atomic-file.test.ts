@@ -39,9 +39,9 @@ test('a failed write leaves no partial file and keeps the existing file unchange
 test('a second concurrent write is rejected and does not disturb the first', async () => {
   const path = join(folder(), 'x.sql');
   await writeFileAtomically(path, async (file) => {
-    const second = writeFileAtomically(path, async () => expect.fail('it was let in'));
-    await expect(second).rejects.toMatchObject({ kind: 'precondition', message: expect.stringContaining('.part') });
-    expect((await checkOutputPath(path)).obstacle).toContain('remove it first');
+    const second = writeFileAtomically(path, async () => expect.fail('the second write must not start'));
+    await expect(second).rejects.toMatchObject({ code: 'precondition.part-file-exists' });
+    expect((await checkOutputPath(path)).obstacle).toContain(`${path}.part`);
     file.write('first');
   });
   expect(readFileSync(path, 'utf8')).toBe('first');
@@ -52,13 +52,13 @@ test('an unwritable path is reported by the advance check and by the write', asy
   writeFileSync(join(dir, 'file'), '');
   expect(await checkOutputPath(join(dir, 'none', 'x'))).toEqual({
     exists: false,
-    obstacle: `there is no folder ${dir}/none`,
+    obstacle: expect.stringContaining(`${dir}/none `),
   });
-  expect(await checkOutputPath(dir)).toEqual({ exists: true, obstacle: `${dir} is a folder` });
+  expect(await checkOutputPath(dir)).toEqual({ exists: true, obstacle: expect.stringContaining(`${dir} `) });
   expect(await checkOutputPath(join(dir, 'file'))).toEqual({ exists: true, obstacle: null });
-  const writing = writeFileAtomically(join(dir, 'none', 'x'), async () => expect.fail('there is no folder'));
+  const writing = writeFileAtomically(join(dir, 'none', 'x'), async () => expect.fail('the write must not start'));
   await expect(writing).rejects.toMatchObject({
-    kind: 'precondition',
-    message: expect.stringContaining('no such folder'),
+    code: 'precondition.cannot-write-file',
+    cause: { code: 'ENOENT' },
   });
 });

@@ -33,8 +33,8 @@ test('time during which the event loop is blocked does not count towards the tim
 test('an unresponsive member times out with an error that names it', async () => {
   const startedAt = performance.now();
   await expect(withMemberTimeout(receiveGreeting(false), timeoutMs, 'etcd1')).rejects.toMatchObject({
-    kind: 'timeout',
-    message: 'etcd1 did not answer within 0.3 s',
+    code: 'timeout',
+    message: expect.stringMatching(/^etcd1 .* 0\.3 s$/),
   });
   expect(performance.now() - startedAt).toBeGreaterThanOrEqual(timeoutMs - 5);
 });

@@ -37,13 +37,13 @@ async function pooler(databases: readonly string[], settings = 'pool_mode = tran
     await connected.query('select 1');
     return connected;
   }
-  const row = async () => (await operator.look()).report.pgbouncer?.members[0];
+  const row = async () => (await operator.readState()).report.pgbouncer?.members[0];
   return { ...operator, server, access, client, row };
 }
 
 test('polling logs no errors in PgBouncer and reads the reconnect settings', async () => {
-  const { server, look } = await pooler([entry('shop')], 'server_login_retry = 0.5');
-  const { snapshot } = await look();
+  const { server, readState } = await pooler([entry('shop')], 'server_login_retry = 0.5');
+  const { snapshot } = await readState();
   expect(snapshot.pgbouncer?.[0]?.reading.value?.reconnect).toEqual({ connectTimeoutMs: 15_000, loginRetryMs: 500 });
   await server.admin('reload');
   await poll(server.log).toContain('RELOAD');
@@ -51,13 +51,13 @@ test('polling logs no errors in PgBouncer and reads the reconnect settings', asy
 });
 
 test('a pause is reported, holds clients, and is ended by Resume', async () => {
-  const { act, client, row, look, journal } = await pooler([entry('shop'), entry('my-blog')]);
+  const { act, client, row, readState, journal } = await pooler([entry('shop'), entry('my-blog')]);
   const shop = await client('shop');
   await act('pgbouncer.pause');
   expect(journal.size).toBe(0);
   const held = shop.query('select 1');
   await poll(row).toMatchObject({ paused: true, waiting: 1 });
-  expect((await look()).report.pgbouncer?.verdict).toBe('down');
+  expect((await readState()).report.pgbouncer?.verdict).toBe('down');
   await act('pgbouncer.resume');
   await held;
   expect(await row()).toMatchObject({ paused: false });
@@ -125,7 +125,7 @@ test('the port and an MD5 user are found through %include, with the password fro
     const config = { args: server.args, env };
     const listenConfig = pgbouncerDiscovery.door({ ...config, file: await pgbouncerDiscovery.file(config, read) });
     expect(listenConfig).toMatchObject({ port: server.port, credentials: { username: 'ops', password: 's3cret' } });
-    await createProxyOperator({ ...access, credentials: listenConfig?.credentials ?? credentials }).look();
+    await createProxyOperator({ ...access, credentials: listenConfig?.credentials ?? credentials }).readState();
   }
 });
 
@@ -152,7 +152,7 @@ test('a drill uses the database that routes to the primary, and a login that the
 
 test('a pooler that routes to another server is rejected with the reason why it cannot be measured', async () => {
   await expect(routeThrough(await pooler([entry('another', other)]))).rejects.toMatchObject({
-    kind: 'precondition',
-    message: expect.stringMatching(/another: leads to another server; postgres: .*no such database/),
+    code: 'precondition.no-pooled-route',
+    message: expect.stringMatching(/another: .*different server; postgres: .*no such database/),
   });
 });

@@ -13,7 +13,8 @@ const withPgbouncer = (...args: Parameters<typeof pgbouncerMember>) => {
   };
 };
 const reasonsOf = (...args: Parameters<typeof pgbouncerMember>) =>
-  report(withPgbouncer(...args)).verdict.reasons.map(({ level, text }) => `${level}: ${text}`);
+  report(withPgbouncer(...args)).verdict.reasons.map(({ code, level, member, text }) => [code, level, member, text]);
+const reason = (code: string, level: string, values = /./) => [code, level, 'pgbouncer', expect.stringMatching(values)];
 const pool = { database: 'paws', user: 'app', clients: 9, waiting: 7, waitedMs: 4_000, servers: 2 };
 
 test('reports no problem for a healthy pool or a short wait', () => {
@@ -24,20 +25,16 @@ test('reports no problem for a healthy pool or a short wait', () => {
 
 test('reports waiting clients, pauses and disabled databases', () => {
   expect(reasonsOf({}, { pools: [pool] })).toEqual([
-    'degraded: pgbouncer has 7 clients waiting for a connection to paws as app, the first for 4 s',
+    reason('pgbouncer.clients-waiting', 'degraded', /7 clients .* paws .*app .* 4 s/),
   ]);
-  expect(reasonsOf({}, { paused: true, pools: [pool] })).toEqual([
-    'down: pgbouncer is paused: its clients wait until it is resumed',
-  ]);
-  expect(reasonsOf({ paused: true }, { pools: [pool] })).toEqual([
-    'down: pgbouncer holds back the clients of paws, which is paused, until it is resumed',
-  ]);
-  expect(reasonsOf({ disabled: true })).toEqual(['degraded: pgbouncer takes no new clients for paws: disabled']);
+  expect(reasonsOf({}, { paused: true, pools: [pool] })).toEqual([reason('pgbouncer.paused', 'down')]);
+  expect(reasonsOf({ paused: true }, { pools: [pool] })).toEqual([reason('pgbouncer.database-paused', 'down', /paws/)]);
+  expect(reasonsOf({ disabled: true })).toEqual([reason('pgbouncer.database-disabled', 'degraded', /paws/)]);
 });
 
 test('reports connections to the old leader, unless some go to the new one', () => {
   expect(reasonsOf({}, { open: { '172.28.2.1:5432': 2 } })).toEqual([
-    'degraded: pgbouncer has 2 connections to patroni1 and none to patroni2, which leads',
+    reason('pgbouncer.no-leader-connection', 'degraded', /2 connections .*patroni1\b.*patroni2/),
   ]);
   expect(reasonsOf({}, { open: { '172.28.2.1:5432': 2, '172.28.2.2:5432': 1 } })).toEqual([]);
 });
