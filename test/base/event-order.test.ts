@@ -1,11 +1,9 @@
 import { expect, test } from 'vitest';
 import { sortEventsByTime } from '../../source/base/event-order.ts';
 import type { StackEvent } from '../../source/base/events.ts';
+import { eventOf } from '../helpers/events.ts';
 
-const eventsAt = (...times: readonly number[]): readonly StackEvent[] =>
-  times.map((at, id) => ({
-    ...{ id, at, seenAt: at, source: 'etcd', by: null, subject: null, level: 'info', text: '', fact: null },
-  }));
+const eventsAt = (...times: readonly number[]) => times.map((at, id) => eventOf({ id, at }));
 const ids = (events: readonly StackEvent[]) => sortEventsByTime(events).map(({ id }) => id);
 
 test('late events are sorted by when they happened, and simultaneous ones keep their arrival order', () => {

@@ -18,7 +18,7 @@ export type BufferedLineCounts = {
 export async function countBufferedLines(terminal: PtyTerminal, lines: number): Promise<BufferedLineCounts> {
   const last = String(lines - 1).padStart(10, '0');
   await terminal.waitFor((screen) => screen.includes(last), 60_000);
-  const [, kept = '0', lost = '0'] = / of ([\d ,]+?)(?: · ([\d ,]+) (?:fell )?out)? ╮/.exec(terminal.screen()) ?? [];
+  const [, kept = '0', lost = '0'] = / of ([\d ,]+?)(?: · ([\d ,]+) evicted)? ╮/.exec(terminal.screen()) ?? [];
   const folder = await mkdtemp(join(tmpdir(), 'paws-bench-'));
   try {
     terminal.press('^S');

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type Docker from 'dockerode';
+import type { StackEvent } from '../../source/base/events.ts';
 
 /** A ground-truth event, as recorded by its own source. Times are epoch ms. */
 export type GroundTruthEvent = { readonly at: number; readonly what: string };
@@ -123,6 +124,10 @@ async function post(url: string, path: string, body: object): Promise<any> {
   return response.json();
 }
 
+/** Whether the watch on etcd pushed this event. The event that a poll derives has the same code, but it has a fact. */
+export const isLeaderKeyDeleted = ({ code, fact }: Pick<StackEvent, 'code' | 'fact'>): boolean =>
+  code === 'patroni.leader-lost' && fact == null;
+
 /** Lists the successive holders of the leader key, with `gone` for none. Writes of an unchanged value are skipped. */
 export function leadersOf(changes: readonly KeyChange[], first: string | null): readonly string[] {
   let holder = first;
@@ -168,11 +173,11 @@ export async function sentinelLines(
           const [, stamp = '', channel = '', rest = ''] = found;
           const at = Date.parse(stamp);
           if (at < sinceMs) return [];
-          const words = rest.split(' ');
+          const fields = rest.split(' ');
           if (channel === '+switch-master')
-            return [{ at, by: name, what: `${channel} ${nameOf(words[1] ?? '')} ${nameOf(words[3] ?? '')}` }];
-          if (words[0] !== 'master') return [];
-          return [{ at, by: name, what: `${channel} ${nameOf(words[2] ?? '')}` }];
+            return [{ at, by: name, what: `${channel} ${nameOf(fields[1] ?? '')} ${nameOf(fields[3] ?? '')}` }];
+          if (fields[0] !== 'master') return [];
+          return [{ at, by: name, what: `${channel} ${nameOf(fields[2] ?? '')}` }];
         });
     }),
   );

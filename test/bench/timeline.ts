@@ -13,6 +13,7 @@ import { cli, plainEnvironment } from '../helpers/pty.ts';
 import { containerOf, docker, project, projectArgs, status } from '../helpers/stack.ts';
 import {
   downTransitionsOf,
+  isLeaderKeyDeleted,
   keyChanges,
   leadersOf,
   listenToEngine,
@@ -45,7 +46,7 @@ const defaultDrills = [
   'cascade',
 ];
 
-type Line = Pick<StackEvent, 'source' | 'by' | 'subject' | 'level' | 'text' | 'fact'> & {
+type Line = Pick<StackEvent, 'source' | 'by' | 'subject' | 'level' | 'code' | 'text' | 'fact'> & {
   at: string;
   seenAt: string;
   past?: true;
@@ -142,32 +143,29 @@ const flagged = (flag: string) =>
       ? [`${fact.value === 'yes' ? '+' : '-'} ${fact.topic.split('.').at(-1)}`]
       : [],
   );
-const containerEvents = events.flatMap(({ source, text: words }) => {
-  const found =
-    /^(\S+) (killed|stopped|failed|started|recreated|paused|resumed|healthy|unhealthy)(?: \(exit (\d+)\))?$/.exec(
-      words,
-    );
-  if (source !== 'docker' || found === null) return [];
-  const [, subject, what = '', code] = found;
-  if (['killed', 'stopped', 'failed'].includes(what)) return [`${subject} ended ${code}`];
-  return [`${subject} ${what === 'recreated' ? 'started' : what}`];
+const containerEvents = events.flatMap(({ code, subject, fact }) => {
+  const change = /^container\.(.*)/.exec(code)?.[1] ?? '';
+  // The fact of an exit is `exited 137`.
+  if (['killed', 'stopped', 'failed'].includes(change)) return [`${subject} ended ${fact?.value?.split(' ')[1]}`];
+  if (change === 'recreated') return [`${subject} started`];
+  return ['started', 'paused', 'resumed', 'healthy', 'unhealthy'].includes(change) ? [`${subject} ${change}`] : [];
 });
 
 /** Groups by container, because the order across containers is up to the engine. */
-const bySubject = (words: readonly string[]) =>
-  words.toSorted((a, b) => (a.split(' ')[0] ?? '').localeCompare(b.split(' ')[0] ?? ''));
+const bySubject = (entries: readonly string[]) =>
+  entries.toSorted((a, b) => (a.split(' ')[0] ?? '').localeCompare(b.split(' ')[0] ?? ''));
 const firstLeader = before.patroni?.leader ?? null;
 const rows: readonly [what: string, expected: readonly string[], seen: readonly string[]][] = [
   ['containers (engine)', bySubject(engine.facts.map(({ what }) => what)), bySubject(containerEvents)],
   [
     'leader key (etcd revisions)',
     leadersOf(changes, firstLeader),
-    topicValues('patroni.leader', firstLeader, ({ text: words }) => words.startsWith('leader key gone')),
+    topicValues('patroni.leader', firstLeader, isLeaderKeyDeleted),
   ],
   [
     'timelines (Patroni history)',
     timelinesOf(changes, before.patroni?.timeline ?? 0),
-    events.flatMap(({ text: words }) => /(?:timeline|TL) \d+ ?→ ?(\d+)/.exec(words)?.[1] ?? []),
+    events.flatMap(({ text }) => /timeline \d+ ?→ ?(\d+)/.exec(text)?.[1] ?? []),
   ],
   ['masters (+switch-master)', switchesOf(sentinelLog), topicValues('redis.master', before.redis?.master)],
   [

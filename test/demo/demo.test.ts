@@ -71,10 +71,10 @@ test('the walk-through is under 1 MB, has its chapters in sequence, shows every 
     /╭Logs ── redis\d/,
     /╭Events ── /,
     / PAST \d\d:\d\d:\d\d/,
-    /Break something ── \d+ drills/,
+    /── \d+ drills/,
     /╭Doctor ── \d+ checks/,
     / Profiles ── /,
-    /Next pane/,
+    /next pane/i,
   ]) {
     expect(shown).toMatch(screen);
   }

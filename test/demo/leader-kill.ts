@@ -11,7 +11,7 @@ export async function leaderKill(stage: Stage): Promise<void> {
   await watch(4);
 
   cue('say Kill the Patroni leader, for real');
-  await press('!', /Break something ── [1-9]\d* drills/, 15_000);
+  await press('!', /Failure drills ── [1-9]\d* drills/, 15_000);
   cue('hold 1200');
   await press('/', /Esc stop typing/);
   await type('leader-kill');
@@ -43,13 +43,13 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue('say A new leader is elected, and writes resume');
   await waitFor(/ (PASSED|FAILED|INCONCLUSIVE) · /, 90_000);
   if (!/ PASSED · /.test(screen())) throw new Error(`the drill did not pass:\n${screen()}`);
-  await waitFor(/App +● http\S+ answered again after/);
+  await waitFor(/App +● http\S+ recovered after/);
   cue('speed 1');
   cue('say The report: database and application downtime, and data loss');
   cue('hold 5000');
 
-  await press('Esc', /Break something|1 (▲ )?Containers/);
-  if (/Break something/.test(screen())) await press('Esc', /1 (▲ )?Containers/);
+  await press('Esc', /Failure drills|1 (▲ )?Containers/);
+  if (/Failure drills/.test(screen())) await press('Esc', /1 (▲ )?Containers/);
   cue('say Back at the overview: the stack is healthy again');
   await waitFor(isAllHealthy, 30_000);
   cue('hold 2500');

@@ -58,8 +58,8 @@ export async function recordDemo(options: StageOptions, play: (stage: Stage) => 
   /** The on-screen time in seconds: the clock or, when viewing the past, how long ago the shown moment was. */
   const seconds = (): number => {
     const [header = ''] = terminal.screen().split('\n');
-    const [, ago] = /−(\d+) s /.exec(header) ?? [];
-    if (ago !== undefined) return Number(ago);
+    const [, minutesAgo = 0, secondsAgo] = / PAST \S+ +(?:(\d+)m )?(\d+) ?s ago/.exec(header) ?? [];
+    if (secondsAgo !== undefined) return Number(minutesAgo) * 60 + Number(secondsAgo);
     const [, hours, minutes, rest] = /(\d\d):(\d\d):(\d\d)$/.exec(header) ?? [];
     return Number(hours) * 3_600 + Number(minutes) * 60 + Number(rest);
   };

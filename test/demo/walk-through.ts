@@ -58,9 +58,9 @@ export async function walkThrough(stage: Stage, injectFault: () => Promise<void>
   await watch(2);
   await press('/', /Esc/);
   await type('sync');
-  await press('Enter', /hits?/);
+  await press('Enter', /\d match/);
   await watch(2);
-  await press('Esc', (shown) => !/hits?/.test(shown));
+  await press('Esc', (shown) => !/\d match/.test(shown));
   await back();
 
   chapter('events');
@@ -76,7 +76,7 @@ export async function walkThrough(stage: Stage, injectFault: () => Promise<void>
   await back();
 
   chapter('drills');
-  await press('!', /Break something ── [1-9]\d* drills/, 15_000);
+  await press('!', /Failure drills ── [1-9]\d* drills/, 15_000);
   for (let times = 0; times < 3; times++) {
     await watch(1);
     await press('↓', hasChanged(/── [a-z]+-[a-z-]+ ─/));
@@ -95,7 +95,7 @@ export async function walkThrough(stage: Stage, injectFault: () => Promise<void>
   await back();
 
   chapter('help');
-  await press('?', /Next pane/);
+  await press('?', /Go to the next pane/);
   await watch(2);
   await press('PgDn', hasChanged(/\d+–\d+ of \d+/));
   await watch(2);

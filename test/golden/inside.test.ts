@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import type { StackEvent } from '../../source/base/events.ts';
 import {
   diagnoses,
   eventsFromSnapshots,
@@ -47,14 +48,26 @@ test("the doctor's findings match the golden file", async () => {
 });
 
 test('the events derived from snapshots, excluding those pushed by members, match the golden file', async () => {
-  const lines = eventsFromSnapshots(demo).map(({ at, source, subject, level, text, fact }) => {
+  const lines = eventsFromSnapshots(demo).map(({ at, source, subject, level, code, text, fact }) => {
     const known = fact === null ? '' : ` (${fact.topic}: ${fact.value})`;
-    return `${new Date(at).toISOString()} ${level} ${source} ${subject ?? '–'}: ${text}${known}\n`;
+    return `${new Date(at).toISOString()} ${level} ${source} ${code} ${subject ?? '–'}: ${text}${known}\n`;
   });
   await expect(lines.join('')).toMatchFileSnapshot('told.txt');
 });
 
 test('replaying the snapshots produces the same events as when they were recorded', () => {
   expect(problemRecording.events.length).toBeGreaterThan(100);
-  expect(eventsFromSnapshots(problemRecording.snapshots)).toEqual(problemRecording.events);
+  const withoutWording = ({ text: _, code: __, ...event }: StackEvent) => event;
+  expect(eventsFromSnapshots(problemRecording.snapshots).map(withoutWording)).toEqual(
+    problemRecording.events.map(withoutWording),
+  );
+});
+
+test("events that were recorded without a code get today's code, or else SOURCE.recorded", () => {
+  const derived = eventsFromSnapshots(problemRecording.snapshots);
+  const fallbacks = problemRecording.events.filter(({ code }, index) => code !== derived[index]?.code);
+  for (const { code, source } of fallbacks) expect(code).toBe(`${source === 'docker' ? 'container' : source}.recorded`);
+  expect(fallbacks.length).toBeLessThan(derived.length / 4);
+  // The metrics label an incident by the code of its cause.
+  expect(fallbacks.filter(({ mark, level }) => mark === 'cause' && level !== 'info')).toEqual([]);
 });

@@ -139,7 +139,7 @@ export const profilePlansOn = (snapshot: Snapshot): string =>
     })
     .join('\n');
 
-const menu = /^.*(Actions|Profiles|Break something) ──[\s\S]*/m;
+const menu = /^.*(Actions|Profiles|Failure drills) ──[\s\S]*/m;
 
 /** Returns the menu that each key sequence opens, without the surrounding screen. */
 export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promise<string> {
@@ -161,7 +161,7 @@ export async function menusOn(snapshot: Snapshot, all: readonly string[]): Promi
   const entries: string[] = [];
   for (const keys of all) {
     screen.type(keys);
-    const shown = await screen.until((text) => menu.test(text) && !/reading the|looking/.test(text));
+    const shown = await screen.until((text) => menu.test(text) && !/loading|looking for|checking which/.test(text));
     const lines =
       menu
         .exec(shown)?.[0]
@@ -192,13 +192,13 @@ export async function previewsOn(snapshots: readonly Snapshot[]): Promise<string
       const input = action.id === 'patroni.edit' ? 'max_connections = 60' : '/a-file';
       const previewLines = await action.preview({ ...worked.running([target]), input }).then(
         ({ effects, literal, diff, choices, refused }) => [
-          ...(refused === null ? [] : [`not now: ${refused}`]),
+          ...(refused === null ? [] : [`unavailable: ${refused}`]),
           ...effects.map((text) => `- ${text}`),
           ...literal.map((text) => `$ ${text}`),
           ...diff.map(({ sign, text }) => `${sign} ${text}`),
           ...choices.map(({ id, label }) => `› ${id}: ${label}`),
         ],
-        (error: Error) => [`not now: ${error.message}`],
+        (error: Error) => [`unavailable: ${error.message}`],
       );
       const text = [`${action.id} ${target.name}`, ...previewLines].join('\n  ');
       const same = text.replaceAll(target.name, 'NAME');

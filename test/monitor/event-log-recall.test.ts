@@ -9,6 +9,7 @@ const eventAt = (at: number, text: string, rest: Partial<EventInput> = {}): Even
   source: 'docker',
   subject: text.split(' ')[0] ?? null,
   level: 'info',
+  code: `container.${text.split(' ')[1]}`,
   text,
   ...rest,
 });
@@ -30,12 +31,12 @@ test('historical incidents come first and refer to the IDs of the historical eve
   const [incident] = incidentsOf([
     eventOf({ at: 8_000, source: 'paws-top', fact: { topic: 'verdict.redis', value: 'down' } }),
   ]);
-  if (incident === undefined) return expect.fail('a verdict opens an incident');
+  if (incident === undefined) return expect.fail('the verdict must open an incident');
   log.recall([eventAt(8_000, 'redis2 killed')], 11_000, (events) => events.map(({ id }) => ({ ...incident, id })));
   expect(log.incidents.map(({ id }) => id)).toEqual([-1]);
 });
 
-test('a historical event that duplicates an observed one by text or by fact is dropped', () => {
+test('a historical event that duplicates an observed one by code or by fact is dropped', () => {
   const log = createEventLog();
   const leads = { source: 'patroni', fact: { topic: 'patroni.leader', value: 'patroni2' } } as const;
   log.add(
@@ -45,7 +46,8 @@ test('a historical event that duplicates an observed one by text or by fact is d
   log.recall(
     [
       eventAt(5_000, 'redis2 paused'),
-      eventAt(10_099, 'redis2 paused'),
+      eventAt(10_099, 'redis2 paused (in other words)'),
+      eventAt(10_098, 'redis2 started'),
       eventAt(10_099, 'redis3 paused'),
       eventAt(9_000, 'patroni2 leads · TL 6→7', leads),
       eventAt(9_500, 'patroni3 leads · TL 5→6', { ...leads, fact: { topic: 'patroni.leader', value: 'patroni3' } }),
@@ -55,6 +57,7 @@ test('a historical event that duplicates an observed one by text or by fact is d
   expect(log.events.map(({ at, text }) => [at, text])).toEqual([
     [5_000, 'redis2 paused'],
     [9_500, 'patroni3 leads · TL 5→6'],
+    [10_098, 'redis2 started'],
     [10_099, 'redis3 paused'],
     [10_000, 'watching'],
     [10_100, 'redis2 paused'],

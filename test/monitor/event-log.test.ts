@@ -8,6 +8,7 @@ const leaderEvent = (value: string | null, more: Partial<EventInput> = {}): Even
   source: 'patroni',
   subject: value,
   level: 'info',
+  code: value === null ? 'patroni.leader-lost' : 'patroni.leader-changed',
   text: value === null ? 'no leader' : `${value} leads`,
   fact: { topic, value },
   ...more,
@@ -21,7 +22,7 @@ function logging() {
   const log = createEventLog();
   return {
     push: (now: number, ...events: EventInput[]) => log.add(events, now),
-    /** Adds events observed at `now` in responses that were requested at `asked`. */
+    /** Adds events observed at `now` in responses that were requested at `requestedAt`. */
     poll: (now: number, requestedAt: number, ...events: EventInput[]) => log.add(events, now, () => requestedAt),
     texts: () => log.events.map(({ text }) => text),
     log,
@@ -60,13 +61,13 @@ describe('deduplication across sources', () => {
 
   test('a repeatable event with the same value is logged unless it was just pushed', () => {
     const { push, poll, texts } = logging();
-    const again = leaderEvent('patroni2', { text: 'patroni2 leads anew', again: true });
+    const again = leaderEvent('patroni2', { text: 'patroni2 leads again', again: true });
     push(1_000, leaderEvent('patroni2'));
     poll(1_200, 950, again);
     poll(2_200, 2_150);
     expect(texts()).toEqual(['patroni2 leads']);
     poll(60_000, 59_900, again);
-    expect(texts()).toEqual(['patroni2 leads', 'patroni2 leads anew']);
+    expect(texts()).toEqual(['patroni2 leads', 'patroni2 leads again']);
   });
 
   test('an event without a fact is always logged', () => {
@@ -129,7 +130,7 @@ describe('events that arrive late', () => {
       '6000 no leader',
       '7000 patroni2 leads',
       '8000 patroni3 leads',
-      '8000 leader key gone · learnt late',
+      expect.stringMatching(/^8000 leader key gone · /),
     ]);
     // The last late event is the known state, so an equal response is not logged.
     poll(10_000, 9_900, leaderEvent('patroni3'));

@@ -14,12 +14,15 @@ const statuses = new Map(healthySnapshot().redis?.map((member) => [member.name, 
 function watch(
   engine: FakeEngine,
   ask: (name: string) => Promise<unknown>,
-  { surveyed = () => {}, intervalMs = 200 }: { surveyed?: (stack: string | null) => unknown; intervalMs?: number } = {},
+  {
+    onDiscovery = () => {},
+    intervalMs = 200,
+  }: { onDiscovery?: (stack: string | null) => unknown; intervalMs?: number } = {},
 ): Monitor {
   return createMonitor({
     connect: engine.connect,
     survey: async (_, found, stack): Promise<Discovered> => {
-      await surveyed(stack);
+      await onDiscovery(stack);
       const access = found.map(
         ({ container }): Access => ({
           member: { name: container.service ?? '', system: 'redis', container: container.name, aliases: [] },
@@ -89,11 +92,11 @@ test('a container that exits is reported as absent without waiting for a timeout
 test('a discovery that starts before an exit and finishes after it does not revive the container', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
   let [begun, over] = [Promise.withResolvers<void>(), Promise.resolve()];
-  const surveyed = () => {
+  const onDiscovery = () => {
     begun.resolve();
     return over;
   };
-  monitor = watch(engine, answer, { surveyed });
+  monitor = watch(engine, answer, { onDiscovery });
   monitor.start();
   await expect.poll(() => reading('redis3')).toBe('ok');
   const [end, later] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
@@ -158,7 +161,7 @@ test('nothing is published after stop', async () => {
 test('later discoveries stay on the stack that was found first', async () => {
   const requestedStacks: (string | null)[] = [];
   const engine = fakeEngine(names.map((name) => details(name)));
-  monitor = watch(engine, answer, { surveyed: (stack) => requestedStacks.push(stack) });
+  monitor = watch(engine, answer, { onDiscovery: (stack) => requestedStacks.push(stack) });
   await monitor.refresh();
   engine.emit({ containerId: 'redis1', action: 'rename' });
   await expect.poll(() => requestedStacks).toEqual([null, 'paws']);
@@ -183,7 +186,7 @@ const eventsOf = (service: string) =>
   monitor.store
     .get()
     ?.events.filter(({ source, subject }) => source === 'docker' && subject === service)
-    .map(({ at, text }) => `${at} ${text}`);
+    .map(({ at, code }) => `${at} ${code}`);
 
 test('two quick exits are logged as two events, and later inspection duplicates neither', async () => {
   const engine = fakeEngine(names.map((name) => details(name)));
@@ -195,13 +198,13 @@ test('two quick exits are logged as two events, and later inspection duplicates 
   engine.emit({ containerId: 'redis3', action: 'die', at, attributes: kill });
   engine.emit({ containerId: 'redis3', action: 'start', at: at + 1 });
   engine.emit({ containerId: 'redis3', action: 'die', at: at + 2, attributes: kill });
-  const all = [`${at} redis3 killed (exit 137)`, `${at + 1} redis3 started`, `${at + 2} redis3 killed (exit 137)`];
+  const all = [`${at} container.killed`, `${at + 1} container.started`, `${at + 2} container.killed`];
   await expect.poll(() => eventsOf('redis3')).toEqual(all);
   engine.put(details('redis3'));
   engine.emit({ containerId: 'redis3', action: 'start', at: at + 300 });
   // Wait longer than the period in which an inspect result is assumed to predate the last event.
   await expect.poll(() => Date.now() - at).toBeGreaterThan(2_500);
-  expect(eventsOf('redis3')).toEqual([...all, `${at + 300} redis3 started`]);
+  expect(eventsOf('redis3')).toEqual([...all, `${at + 300} container.started`]);
 });
 
 test('a change during an engine outage is logged once after reconnecting', async () => {
@@ -216,5 +219,5 @@ test('a change during an engine outage is logged once after reconnecting', async
   engine.put(details('redis3'));
   engine.emit({ containerId: 'redis3', action: 'start', at: Date.now() });
   await expect.poll(() => eventsOf('redis3')).toHaveLength(2);
-  expect(eventsOf('redis3')?.[0]).toMatch(/redis3 killed \(exit 137\)$/);
+  expect(eventsOf('redis3')?.[0]).toMatch(/ container\.killed$/);
 });

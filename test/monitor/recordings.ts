@@ -9,6 +9,7 @@ import { type OpenedRecording, openRecording } from '../../source/monitor/record
 import { createStore } from '../../source/monitor/store.ts';
 import { report } from '../../source/stack/assess.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
+import { eventOf } from '../helpers/events.ts';
 import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 /** Returns a path in a temporary directory that is removed after the test. */
@@ -37,10 +38,7 @@ export function healthySnapshotAfter(ms: number, change: Partial<Snapshot> = {})
 }
 
 let ids = 0;
-export const eventAt = (ms: number, text: string): StackEvent => ({
-  ...{ id: ++ids, at: now + ms, seenAt: now + ms, source: 'docker', by: null, subject: null, level: 'info', text },
-  fact: null,
-});
+export const eventAt = (ms: number, text: string): StackEvent => eventOf({ id: ++ids, at: now + ms, text });
 
 /** Starts a recorder with its own store. */
 export function recorderAt(path: string, options: Partial<RecorderOptions> = {}) {

@@ -6,6 +6,7 @@ import { healthySnapshot, now } from '../helpers/snapshots.ts';
 
 const leader = (value: string | null): EventInput => ({
   ...{ at: now, source: 'patroni', subject: value, level: 'info', text: `${value ?? 'no member'} leads` },
+  code: value === null ? 'patroni.leader-lost' : 'patroni.leader-changed',
   fact: { topic: 'patroni.leader', value },
 });
 

@@ -33,17 +33,17 @@ function watchBackend() {
     snapshot,
     discovered: { access, topology: { members: [] } },
   });
-  const lines: string[] = [];
+  const codes: string[] = [];
   const stranded = createStrandedClientTracker(
     currentState as unknown as Parameters<typeof createStrandedClientTracker>[0],
-    ({ text }) => lines.push(text),
+    ({ code }) => codes.push(code),
   );
   onTestFinished(stranded.stop);
   const before = report(snapshot);
   stranded.follow(before, snapshot);
   stranded.follow({ ...before, patroni: before.patroni && { ...before.patroni, leader: 'patroni3' } }, snapshot);
   return {
-    lines,
+    codes,
     isStranded: () => stranded.read().stranded !== undefined,
     /** Takes one sample per given peer address, `ms` apart. null means that there is no connection. */
     async sampledAt(ms: number, ...samples: readonly (string | null)[]): Promise<void> {
@@ -71,9 +71,9 @@ test('a client that drops its connection after each error is reported once, unti
     await backend.connectedFor(8);
     expect(backend.isStranded()).toBe(true);
   }
-  expect(backend.lines).toEqual([expect.stringContaining('still has')]);
+  expect(backend.codes).toEqual(['client.stranded']);
   await backend.connectedFor(3, leader);
-  expect([backend.isStranded(), backend.lines.length]).toEqual([false, 2]);
+  expect([backend.isStranded(), backend.codes]).toEqual([false, ['client.stranded', 'client.recovered']]);
 });
 
 test('a client that stays disconnected for 30 s is no longer stranded', async () => {
@@ -98,5 +98,5 @@ test('a client that tries each member in turn is not stranded', async () => {
   const backend = watchBackend();
   await backend.sampledAt(1_200, null, leader, former, null);
   await backend.sampledAt(1_000, ...briefly);
-  expect(backend.lines).toEqual([]);
+  expect(backend.codes).toEqual([]);
 });

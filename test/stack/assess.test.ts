@@ -1,9 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { report } from '../../source/stack/assess.ts';
+import type { Report } from '../../source/stack/report.ts';
 import type { Snapshot } from '../../source/stack/snapshot.ts';
 import * as h from '../helpers/snapshots.ts';
 
 const assess = (...modifiers: h.Modifier[]) => report(h.having(h.healthySnapshot(), ...modifiers));
+/** Lists the code and the member of each reason. */
+const reasonsOf = ({ verdict }: Report) => verdict.reasons.map(({ code, member }) => [code, member]);
 const adding =
   (...boxes: Snapshot['containers'][number][]): h.Modifier =>
   (snapshot) => ({ ...snapshot, containers: [...snapshot.containers, ...boxes] });
@@ -39,7 +42,7 @@ describe('the overall verdict', () => {
     });
     const down = assess(h.stopped('etcd1'), h.stopped('etcd2')).verdict;
     expect(down.level).toBe('down');
-    expect(down.reasons[0]?.text).toContain('no quorum');
+    expect(down.reasons[0]?.code).toBe('etcd.no-quorum');
     expect(assess(h.paused('redis2')).verdict.level).toBe('degraded');
   });
 
@@ -76,10 +79,10 @@ describe('the overall verdict', () => {
       h.having(h.healthySnapshot({ profile: 'minimal' }), ...forAllMembers((member) => h.starting(member))),
     );
     expect(verdict.level).toBe('unknown');
-    expect(verdict.reasons.map((reason) => reason.text)).toEqual([
-      'etcd1, etcd2 and etcd3 are starting',
-      'patroni1 is starting',
-      'redis1 is starting',
+    expect(verdict.reasons).toMatchObject([
+      { code: 'etcd.member-starting', text: expect.stringContaining('etcd1, etcd2 and etcd3') },
+      { code: 'patroni.member-starting', member: 'patroni1' },
+      { code: 'redis.member-starting', member: 'redis1' },
     ]);
   });
 
@@ -88,12 +91,12 @@ describe('the overall verdict', () => {
       h.refusing('redis2'),
       h.withContainerFields('redis2', { health: 'starting', startedAt: h.now - 20 }),
     ];
-    expect(assess(...again).verdict.reasons.map((reason) => reason.text)).toEqual(['redis2 is starting']);
+    expect(reasonsOf(assess(...again))).toEqual([['redis.member-starting', 'redis2']]);
     const since = [
       h.refusing('redis2'),
       h.withContainerFields('redis2', { health: 'starting', startedAt: h.now - 9000 }),
     ];
-    expect(assess(...since).verdict.reasons[0]?.text).toMatch(/^redis2 \(replica\) refuses connections/);
+    expect(reasonsOf(assess(...since))[0]).toEqual(['redis.member-refusing', 'redis2']);
   });
 
   test('members that have not been probed yet are unknown, not failed', () => {
@@ -108,12 +111,13 @@ describe('the overall verdict', () => {
     const result = assess(fresh);
     expect(result.verdict).toMatchObject({
       level: 'unknown',
-      reasons: [{ text: 'etcd1, etcd2 and etcd3 have not been asked yet' }],
+      reasons: [{ code: 'etcd.member-not-polled', text: expect.stringContaining('etcd1, etcd2 and etcd3') }],
     });
     expect(result.etcd?.members[0]).toMatchObject({
       reading: 'stale',
       ageMs: null,
-      error: 'not asked yet',
+      error: expect.any(String),
+      code: 'precondition.not-polled',
       term: null,
     });
   });
@@ -128,7 +132,7 @@ describe('the overall verdict', () => {
       sentinel: null,
     });
     expect(report(empty)).toMatchObject({ verdict: { level: 'unknown' }, etcd: null, redis: null });
-    expect(report(empty).verdict.reasons[0]?.text).toMatch(/^nothing to watch/);
+    expect(report(empty).verdict.reasons[0]?.code).toBe('engine.nothing-to-watch');
   });
 
   test('timestamps in the future give an age of zero, never a negative one', () => {
@@ -136,7 +140,7 @@ describe('the overall verdict', () => {
     const result = assess(h.stopped('etcd1'), ahead);
     expect(result.verdict.level).toBe('degraded');
     for (const row of [...(result.etcd?.members ?? []), ...result.containers]) expect(row.ageMs ?? 0).toBe(0);
-    expect(result.etcd?.members[0]?.error).toBe('container exited (137) 0 ms ago');
+    expect(result.etcd?.members[0]?.error).toContain(' 0 ms ');
     expect(Math.min(...result.containers.map((row) => row.uptimeMs ?? 0))).toBeGreaterThanOrEqual(0);
   });
 });
@@ -145,10 +149,10 @@ describe('the engine', () => {
   test('when it is unreachable and the readings are stale, every verdict is unknown', () => {
     const result = assess(h.stopped('etcd1'), h.engineLost(8000));
     expect(result.verdict.level).toBe('unknown');
-    expect(result.verdict.reasons).toHaveLength(1);
-    expect(result.verdict.reasons[0]?.text).toMatch(
-      /^the container engine has not answered for 8 s; what is shown is from before/,
-    );
+    expect(result.verdict.reasons).toMatchObject([
+      { code: 'engine.disconnected', text: expect.stringMatching(/8 s.*stale/) },
+    ]);
+    expect(result.engine).toMatchObject({ error: expect.any(String), code: 'no-engine' });
     expect([result.etcd, result.patroni, result.redis, result.sentinel].map((system) => system?.verdict)).toEqual([
       'unknown',
       'unknown',
@@ -166,14 +170,14 @@ describe('the engine', () => {
   test('when it responds but discovery fails, the error is reported instead of "nothing to watch"', () => {
     const problem = { kind: 'internal' as const, message: 'inspect failed', cause: null, tookMs: 3 };
     const failing: h.Modifier = (snapshot) => ({ ...snapshot, engine: { ...snapshot.engine, problem } });
+    const text = expect.stringContaining('inspect failed');
+    const reason = { system: 'engine', level: 'unknown', code: 'engine.discovery-failed', text };
     expect(assess(failing).verdict).toEqual({
       level: 'unknown',
-      reasons: [{ system: 'engine', level: 'unknown', text: 'the containers cannot be surveyed: inspect failed' }],
+      reasons: [reason],
     });
     const nothing = { containers: [], etcd: null, patroni: null, redis: null, sentinel: null };
-    expect(report(h.having(h.healthySnapshot(nothing), failing)).verdict.reasons.map((reason) => reason.text)).toEqual([
-      'the containers cannot be surveyed: inspect failed',
-    ]);
+    expect(report(h.having(h.healthySnapshot(nothing), failing)).verdict.reasons).toEqual([reason]);
   });
 
   test('when it was never reachable, the connection error is the reason', () => {
@@ -192,31 +196,31 @@ describe('the engine', () => {
     });
     expect(report(none).verdict).toMatchObject({
       level: 'unknown',
-      reasons: [{ system: 'engine', text: 'is Docker running?' }],
+      reasons: [{ code: 'engine.unavailable', text: 'is Docker running?' }],
     });
   });
 });
 
 describe('containers', () => {
-  const backend: [string, h.Modifier, RegExp | null][] = [
-    ['stopped', h.stopped('backend', 0), /^backend is stopped \(exit 0\)$/],
-    [
-      'unhealthy',
-      h.withContainerFields('backend', { health: 'unhealthy' }),
-      /^backend runs, but its health check fails$/,
-    ],
-    ['starting', h.withContainerFields('backend', { health: 'starting' }), /^backend is starting$/],
+  test.each([
+    ['stopped', h.stopped('backend', 0), 'containers.not-running', /stopped.*exit 0/],
+    ['unhealthy', h.withContainerFields('backend', { health: 'unhealthy' }), 'containers.unhealthy', /backend/],
+    ['starting', h.withContainerFields('backend', { health: 'starting' }), 'containers.starting', /backend/],
     [
       'restarting',
       h.withContainerFields('backend', { state: 'restarting', exitCode: 1 }),
-      /^backend keeps restarting \(exit 1\)$/,
+      'containers.not-running',
+      /restarting.*exit 1/,
     ],
-    ['missing', h.missing('backend'), /^backend is missing/],
-    ['healthy', h.withContainerFields('backend', {}), null],
-  ];
-  test.each(backend)('reports the right reason when the backend is %s', (_, modifier, text) => {
-    const { reasons } = assess(modifier).verdict;
-    expect(reasons.map((reason) => reason.text)).toEqual(text === null ? [] : [expect.stringMatching(text)]);
+    ['missing', h.missing('backend'), 'containers.not-running', /missing/],
+  ])('reports the right reason when the backend is %s', (_, modifier, code, text) => {
+    expect(assess(modifier).verdict.reasons).toMatchObject([
+      { code, member: 'backend', text: expect.stringMatching(text) },
+    ]);
+  });
+
+  test('reports no reason when the backend is healthy', () => {
+    expect(assess(h.withContainerFields('backend', {})).verdict.reasons).toEqual([]);
   });
 
   test('a one-shot container that exited with 0 is ok, and one that failed is degraded', () => {
@@ -229,7 +233,7 @@ describe('containers', () => {
     expect(assess(adding({ ...shot, exitCode: 0 })).verdict.level).toBe('ok');
     expect(assess(adding({ ...shot, exitCode: 1 })).verdict).toMatchObject({
       level: 'degraded',
-      reasons: [{ system: 'containers', text: 'migrate is stopped (exit 1)' }],
+      reasons: [{ code: 'containers.not-running', member: 'migrate', text: expect.stringContaining('exit 1') }],
     });
   });
 
@@ -241,13 +245,13 @@ describe('containers', () => {
       health: 'unhealthy' as const,
       id: 'abcdef0123456789',
     };
-    expect(assess(adding(nameless)).verdict.reasons[0]?.text).toBe('abcdef012345 runs, but its health check fails');
-    expect(assess(adding({ ...nameless, id: '' })).verdict.reasons[0]?.text).toMatch(/^a container without a name/);
+    expect(reasonsOf(assess(adding(nameless)))).toEqual([['containers.unhealthy', 'abcdef012345']]);
+    expect(assess(adding({ ...nameless, id: '' })).verdict.reasons[0]?.member).toContain('unnamed');
   });
 
   test('Unicode names are kept, and control sequences are removed', () => {
     const odd = { ...h.container('データ🐘\u001b[31m\n', null), health: 'unhealthy' as const };
-    expect(assess(adding(odd)).verdict.reasons[0]?.text).toBe('データ🐘  runs, but its health check fails');
+    expect(assess(adding(odd)).verdict.reasons[0]?.text).toMatch(/^データ🐘 {2}\w/);
   });
 
   test('among 300 containers, those with the same problem share one reason', () => {
@@ -257,8 +261,8 @@ describe('containers', () => {
     }));
     const result = assess(adding(...many));
     expect(result.containers).toHaveLength(313);
-    expect(result.verdict.reasons.map((reason) => reason.text)).toEqual([
-      '120 containers, job0, job1, job2 and 117 more: each runs, but its health check fails',
+    expect(result.verdict.reasons).toMatchObject([
+      { code: 'containers.unhealthy', text: expect.stringMatching(/120 .*job0, job1, job2 and 117 more/) },
     ]);
   });
 
@@ -285,9 +289,30 @@ describe('containers', () => {
       memoryBytes: null,
       uptimeMs: null,
       exitCode: 137,
-      error: 'container exited (137) 3 s ago',
+      error: expect.stringMatching(/137.* 3 s/),
+      code: 'not-running.exited',
     });
   });
+});
+
+test('every error in a report has a code beside it', () => {
+  const problem = {
+    kind: 'unreachable',
+    code: 'unreachable.ssh',
+    message: 'no route',
+    cause: null,
+    tookMs: 1,
+  } as const;
+  const snapshot = h.having(h.healthySnapshot(), h.stopped('patroni3'), h.silent('redis2'), h.refusing('etcd1'));
+  const hosts = [null, problem].map((problem, index) => ({ name: `host${index}`, since: h.now, problem }));
+  const unhealed = [{ what: 'pause: redis1', since: null, error: 'the undo failed' }];
+  const codes: unknown[] = [];
+  JSON.stringify(report({ ...snapshot, engine: { ...snapshot.engine, hosts }, unhealed }), (_, value) => {
+    if (value?.error !== undefined) codes.push(value.code);
+    return value;
+  });
+  const stopped = Array(3).fill('not-running.exited'); // the container, Patroni and PostgreSQL
+  expect(codes.toSorted()).toEqual([...stopped, 'precondition.undo-failed', 'refused', 'timeout', 'unreachable.ssh']);
 });
 
 describe('the reported tolerance is accurate', () => {

@@ -3,7 +3,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { validateXML } from 'xmllint-wasm';
-import { formatIncident } from '../../source/stack/incident-text.ts';
 import type { Incident } from '../../source/stack/incidents.ts';
 import type { DrillReport, Phases } from '../../source/systems/kit/drills/types.ts';
 import { longestGap, startIndependentClient } from '../drills/outsider.ts';
@@ -38,13 +37,18 @@ test('killing all leaders at once is measured, recorded, reported as incidents, 
   expect(former).toMatchObject({ role: 'slave', link: 'up' });
 
   const outsiderGapMs = longestGap(acks, Date.parse(report.injectedAt ?? ''));
-  process.stdout.write(`outage by the report ${patroni.outageMs} ms, by the outsider ${outsiderGapMs} ms\n`);
+  process.stdout.write(
+    `downtime: reported ${patroni.outageMs} ms, measured by the external client ${outsiderGapMs} ms\n`,
+  );
   expectWithinMs(Math.abs(outsiderGapMs - (patroni.outageMs ?? 0)), toleranceMs);
 
   await eventually(() => recorder.served().at(-1)?.report.verdict.level === 'ok' || null, 10_000);
   await eventually(() => {
     const { drills, events } = readRecordingSoFar(recorder.file);
-    return (drills.length > 0 && events.some(({ text }) => text.startsWith('drill cascade passed'))) || null;
+    return (
+      (drills.length > 0 && events.some(({ code, text }) => code === 'drill.passed' && text.includes('cascade'))) ||
+      null
+    );
   }, 10_000);
   await recorder.kill();
   const { recording } = openVerifiedRecording(recorder);
@@ -84,11 +88,10 @@ function expectIncidents(incidents: readonly Incident[], report: DrillReport): v
   for (const incident of incidents) {
     const { system, cause, affected, from } = incident;
     const victim = killed.find((name) => name.startsWith(system)) ?? '';
-    expect(cause).toEqual({ text: `${victim} killed`, by: 'drill cascade' });
+    expect(cause).toEqual({ code: 'container.killed', text: expect.stringContaining(victim), by: 'drill cascade' });
     expect(affected).toContain(victim);
-    expect(formatIncident(incident)).toMatch(
-      /^\w+ killed by drill cascade → [\d.]+ (s|ms) without a [\w ]+( → no acknowledged write lost)? → redundant after (\d+ min )?[\d.]+ s$/,
-    );
+    expect(incident).toMatchObject({ to: expect.any(Number), outageSince: null });
+    expect(incident.outageMs).toBeGreaterThan(0);
     expect(incident.outageMs).toBe(incident.phases.writableMs);
     expect(incident.lostMs).toBe(system === 'etcd' ? undefined : 0); // measured by the heartbeat
     const { phases } = resultOf(report, system as 'etcd' | 'patroni' | 'redis');

@@ -89,5 +89,5 @@ test.each([
 test('a drill without --cluster is refused when there are several clusters', async () => {
   const { stdout, code } = await runCli(['drill', 'patroni-leader-kill', '--yes', '--project', project]);
   expect(code).toBe(2);
-  expect(stdout).toContain('there are shop and users here');
+  expect(stdout).toContain('shop and users');
 });

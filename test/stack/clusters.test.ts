@@ -35,7 +35,7 @@ test('each cluster has its own report, and a reason names the cluster that it is
   );
   expect(lost.clusters?.map(({ verdict }) => verdict)).toEqual(['ok', 'down']);
   expect(lost.verdict.reasons).toContainEqual(
-    expect.objectContaining({ cluster: 'users', text: 'users: no database: none of its members runs' }),
+    expect.objectContaining({ cluster: 'users', code: 'patroni.all-down', text: expect.stringMatching(/^users: /) }),
   );
 });
 
@@ -45,7 +45,7 @@ test('selecting one cluster gives a report as if the others did not exist', () =
   expect(users.patroni?.members.map(({ name }) => name)).toEqual(['users1', 'users2', 'users3']);
   expect(users.containers.filter(({ role }) => role === 'patroni')).toHaveLength(3);
   expect(users.etcd).toEqual(report(singleCluster).etcd);
-  expect(narrowSnapshotToCluster(twoClusters(), 'nobody')).toBeNull();
+  expect(narrowSnapshotToCluster(twoClusters(), 'other')).toBeNull();
 });
 
 test('selecting a cluster by name still works when it is the only one left', () => {
@@ -62,7 +62,8 @@ test('timeline events name the cluster that lost its leader and leave the other 
     twoClusters(singleCluster, having(singleCluster, stopped('patroni1'), stopped('patroni2'), stopped('patroni3'))),
   );
   const events = eventsBetween(before, after, 1).events;
-  const leader = events.find(({ text }) => text === 'users: no leader');
+  const leader = events.find(({ code }) => code === 'patroni.leader-lost');
+  expect(leader?.text).toMatch(/^users: /);
   expect(leader?.fact).toEqual({ topic: 'patroni.leader@users', value: null });
   expect(events.some(({ fact }) => fact?.topic === 'patroni.leader')).toBe(false);
   const writes = events.find(({ fact }) => fact?.topic === 'patroni.writable@users');
@@ -99,7 +100,7 @@ test('a failing heartbeat in one cluster does not affect the other clusters', ()
 
 test('a cluster name is required only for operations on the system that has several clusters', () => {
   const twoClusterReport = report(twoClusters());
-  expect(ambiguousClusterMessage(twoClusterReport)).toMatch(/^there are paws and users here/);
+  expect(ambiguousClusterMessage(twoClusterReport)).toMatch(/paws and users.*--cluster/);
   expect(ambiguousClusterMessage(twoClusterReport, ['patroni'])).toBe(ambiguousClusterMessage(twoClusterReport));
   expect(ambiguousClusterMessage(twoClusterReport, ['redis'])).toBeNull();
 });

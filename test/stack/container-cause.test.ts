@@ -15,7 +15,11 @@ test("a member's container going down is marked as a cause in its system, and co
   const eventFor = (action: string, attributes = {}) =>
     engineEventToDifference(patroni1, { containerId: patroni1.id, action, attributes });
   const cause = { system: 'patroni', mark: 'cause' };
-  expect(eventFor('die', { exitCode: '137' })).toMatchObject({ ...cause, text: 'patroni1 killed (exit 137)' });
+  expect(eventFor('die', { exitCode: '137' })).toMatchObject({
+    ...cause,
+    code: 'container.killed',
+    subject: 'patroni1',
+  });
   expect(eventFor('pause')).toMatchObject(cause);
   expect(eventFor('oom')).toMatchObject(cause);
   for (const action of ['start', 'unpause', 'health_status: unhealthy']) {

@@ -4,45 +4,45 @@ import { containerDifferences, engineEventToDifference } from '../../source/stac
 import { container } from '../helpers/snapshots.ts';
 
 const redis1 = container('redis1', 'redis');
-const moment = (action: string, attributes: Record<string, string> = {}, containerId = redis1.id) =>
+const eventFor = (action: string, attributes: Record<string, string> = {}, containerId = redis1.id) =>
   engineEventToDifference(redis1, { containerId, action, attributes });
 
 describe("the engine's events", () => {
   test.each([
-    ['die', { exitCode: '137' }, 'bad', 'redis1 killed (exit 137)'],
-    ['die', { exitCode: '0' }, 'info', 'redis1 stopped (exit 0)'],
-    ['die', { exitCode: '3' }, 'bad', 'redis1 failed (exit 3)'],
-    ['start', {}, 'good', 'redis1 started'],
-    ['pause', {}, 'warning', 'redis1 paused'],
-    ['unpause', {}, 'good', 'redis1 resumed'],
-    ['oom', {}, 'bad', 'redis1 ran out of memory'],
-    ['network-disconnect', {}, 'bad', 'redis1 taken off its network'],
-    ['network-connect', {}, 'good', 'redis1 is on its network again'],
-    ['health_status: healthy', {}, 'good', 'redis1 healthy'],
-    ['health_status: unhealthy', {}, 'bad', 'redis1 unhealthy'],
-  ])('%s %o is logged as %s: %s', (action, attributes, level, text) => {
-    expect(moment(action, attributes)).toMatchObject({ source: 'docker', subject: 'redis1', level, text });
+    ['die', { exitCode: '137' }, 'bad', 'container.killed'],
+    ['die', { exitCode: '0' }, 'info', 'container.stopped'],
+    ['die', { exitCode: '3' }, 'bad', 'container.failed'],
+    ['start', {}, 'good', 'container.started'],
+    ['pause', {}, 'warning', 'container.paused'],
+    ['unpause', {}, 'good', 'container.resumed'],
+    ['oom', {}, 'bad', 'container.out-of-memory'],
+    ['network-disconnect', {}, 'bad', 'container.network-disconnected'],
+    ['network-connect', {}, 'good', 'container.network-connected'],
+    ['health_status: healthy', {}, 'good', 'container.healthy'],
+    ['health_status: unhealthy', {}, 'bad', 'container.unhealthy'],
+  ])('%s %o is logged as %s: %s', (action, attributes, level, code) => {
+    expect(eventFor(action, attributes)).toMatchObject({ source: 'docker', subject: 'redis1', level, code });
   });
 
   test.each([
-    ['network-connect', 'paws_front', 'good', 'redis1 is on its network again'],
-    ['network-disconnect', 'shared', 'bad', 'redis1 taken off its network'],
-    ['network-connect', 'debug', 'info', 'redis1 on network debug'],
-    ['network-disconnect', 'debug', 'info', 'redis1 off network debug'],
-  ])('%s of %s is logged as %s: %s', (action, name, level, text) => {
+    ['network-connect', 'paws_front', 'good', 'container.network-connected'],
+    ['network-disconnect', 'shared', 'bad', 'container.network-disconnected'],
+    ['network-connect', 'debug', 'info', 'container.network-attached'],
+    ['network-disconnect', 'debug', 'info', 'container.network-detached'],
+  ])('%s of %s is logged as %s: %s', (action, name, level, code) => {
     const made = { ...redis1, network: 'shared' };
     const result = engineEventToDifference(made, { containerId: redis1.id, action, attributes: { name } });
-    expect(result).toMatchObject({ level, text });
+    expect(result).toMatchObject({ level, code, fact: { value: expect.stringContaining(name) } });
   });
 
   test('a start of a different container with the same name is logged as recreated', () => {
-    expect(moment('start', {}, 'another')?.text).toBe('redis1 recreated');
+    expect(eventFor('start', {}, 'another')?.code).toBe('container.recreated');
   });
 
   test.each(['kill', 'create', 'rename', 'restart', 'health_status: starting', 'die'])(
     '%s without attributes is not logged',
     (action) => {
-      expect(moment(action)).toBeNull();
+      expect(eventFor(action)).toBeNull();
     },
   );
 
@@ -50,8 +50,8 @@ describe("the engine's events", () => {
     '%s sets the container state to running and resets its health to starting',
     (action) => {
       const topic = `container.${redis1.name}`;
-      expect(moment('die', { exitCode: '137' })?.fact).toEqual({ topic, value: 'exited 137' });
-      expect(moment(action)).toMatchObject({
+      expect(eventFor('die', { exitCode: '137' })?.fact).toEqual({ topic, value: 'exited 137' });
+      expect(eventFor(action)).toMatchObject({
         fact: { topic, value: 'running' },
         implies: expect.arrayContaining([{ topic: `health.${redis1.name}`, value: 'starting' }]),
       });
@@ -60,11 +60,11 @@ describe("the engine's events", () => {
 });
 
 test.each([
-  ['removed and made anew', [[redis1], [], [{ ...redis1, id: 'another' }]]],
-  ['back, and nobody saw it away', [[redis1], [{ ...redis1, startedAt: (redis1.startedAt ?? 0) + 9_000 }]]],
-] as const)('a container that is killed, is %s, and is killed again logs two deaths', (_, polls) => {
+  ['removed and recreated', [[redis1], [], [{ ...redis1, id: 'another' }]]],
+  ['restarted between two polls', [[redis1], [{ ...redis1, startedAt: (redis1.startedAt ?? 0) + 9_000 }]]],
+] as const)('a container that is killed, is %s, and is killed again logs two exits', (_, polls) => {
   const log = createEventLog();
-  const killed = { at: 0, ...(moment('die', { exitCode: '137' }) ?? expect.fail('told nothing')) };
+  const killed = { at: 0, ...(eventFor('die', { exitCode: '137' }) ?? expect.fail('no event')) };
   log.add([killed], 1_000);
   polls.forEach((now, index) => {
     const result = containerDifferences(polls[index - 1] ?? now, now);
@@ -75,5 +75,5 @@ test.each([
     );
   });
   log.add([killed], 20_000);
-  expect(log.events.filter(({ text }) => text === killed.text)).toHaveLength(2);
+  expect(log.events.filter(({ code }) => code === 'container.killed')).toHaveLength(2);
 });

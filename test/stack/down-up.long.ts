@@ -167,7 +167,7 @@ test('no data is lost by down and up when the leaders are on other members', { t
   // Simulate a stack created by another user: only its containers have the passwords.
   await rm(secretsFile(process.env, project));
   const { code, stderr } = await runCli(['down', ...projectArgs], { timeoutMs: 120_000 });
-  expect(stderr).toContain('leaders: 2 moved');
+  expect(stderr).toContain('leaders: moved 2');
   expect(code).toBe(0);
   expect((await status(project)).code).toBe(3);
   await expectNoDataLoss(before);
@@ -201,5 +201,5 @@ test('the backend profile works on its own, as a second stack next to the first'
 test('a port conflict is reported before anything starts, with the variable that changes the port', async () => {
   const { code, stderr } = await runCli(['up', 'minimal', '--project', 'pawsthird'], third);
   expect(code).toBe(1);
-  expect(stderr).toMatch(/port 6379 \(redis1\) is taken by container paws-redis1-1; set PAWS_REDIS1_PORT=\d+/);
+  expect(stderr).toMatch(/port 6379 \(redis1\) .*paws-redis1-1.* PAWS_REDIS1_PORT=\d+/);
 });

@@ -9,12 +9,12 @@ beforeAll(ensureStack);
 
 const reasonTimeoutMs = 15_000;
 
-/** Waits until `status` reports a matching reason, and returns its level and the overall verdict. */
-const waitForReason = (text: RegExp) =>
+/** Waits until `status` reports a reason with this code and these values. Returns its level and the overall verdict. */
+const waitForReason = (code: string, member: string, values = /./) =>
   eventually(async () => {
     const { verdict } = (await status()).report;
-    const reason = verdict.reasons.find((one) => text.test(one.text));
-    if (reason === undefined) throw new Error(`told is: ${verdict.reasons.map((one) => one.text).join('; ') || 'ok'}`);
+    const reason = verdict.reasons.find((one) => one.code === code && one.member === member && values.test(one.text));
+    if (reason === undefined) throw new Error(`the reasons are ${JSON.stringify(verdict.reasons)}`);
     return { level: reason.level, verdict: verdict.level };
   }, reasonTimeoutMs);
 
@@ -43,23 +43,22 @@ test('a lock queue behind an idle transaction is reported with its waiters, wait
   );
   await session(leader, `set application_name = 'held-migration'; alter table students add column held int;`);
   expect(
-    await waitForReason(
-      /\(leader\) has \d+ sessions? waiting for a lock, the first for \d+ s; in the way is held-idle \(pid \d+\), idle in its transaction for/,
-    ),
+    await waitForReason('patroni.lock-wait', leader, /\d+ sessions?.* \d+ s.*held-idle.*pid \d+.*idle in transaction/),
   ).toEqual({ level: 'degraded', verdict: 'degraded' });
 }, 90_000);
 
 test('the verdict is down when commits hang on a sync standby that streams but acknowledges nothing', async () => {
-  const sync = (await status()).report.patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
+  const { patroni } = (await status()).report;
+  const sync = patroni?.members.find(({ role }) => role === 'sync_standby')?.name ?? '';
   const pid = await sql(sync, 'select pid from pg_stat_wal_receiver');
   onTestFinished(async () => {
     await execInService(sync, `kill -CONT ${pid}`);
     await waitUntilHealthy(30_000);
   }, 50_000);
   await execInService(sync, `kill -STOP ${pid}`);
-  const text = new RegExp(`\\(leader\\) has \\d+ commits? waiting for ${sync}, which confirms nothing, the first for`);
-  await waitForReason(text);
-  await eventually(async () => ((await waitForReason(text)).verdict === 'down' ? true : null), reasonTimeoutMs);
+  const stalled = () => waitForReason('patroni.sync-standby-stalled', patroni?.leader ?? '', new RegExp(sync));
+  await stalled();
+  await eventually(async () => ((await stalled()).verdict === 'down' ? true : null), reasonTimeoutMs);
   expect((await status()).report.patroni?.writable).toBe(false);
 }, 120_000);
 
@@ -80,10 +79,5 @@ test('the verdict is down when the Redis master rejects writes because its last 
   }, 60_000);
   await setDownAfter(60_000);
   await execInService(master, `chmod u-w /data; ${cli} bgsave`);
-  expect(
-    await waitForReason(new RegExp(`^${master} \\(master\\) refuses writes: its last snapshot could not be written`)),
-  ).toEqual({
-    level: 'down',
-    verdict: 'down',
-  });
+  expect(await waitForReason('redis.snapshot-failed', master)).toEqual({ level: 'down', verdict: 'down' });
 }, 120_000);

@@ -19,6 +19,7 @@ const killed = (subject: string, system: StackComponent, at: number, more: Parti
     subject,
     level: 'bad',
     mark: 'cause',
+    code: 'container.killed',
     text: `${subject} killed (exit 137)`,
     ...more,
   }) as const;
@@ -49,7 +50,7 @@ const leaderKill = logOf(
   fact('patroni', 'patroni.leader', 'patroni2', 120.7, { mark: 'elected', subject: 'patroni2' }),
   fact('patroni', 'patroni.writable', 'yes', 120.6 + 0.2),
   verdict('patroni', 'degraded', 121),
-  verdict('patroni', 'ok', 131.2, 'patroni degraded → ok: redundant again'),
+  verdict('patroni', 'ok', 131.2, 'patroni degraded → ok: redundancy restored'),
 );
 
 describe('a killed leader', () => {
@@ -61,7 +62,7 @@ describe('a killed leader', () => {
       system: 'patroni',
       from: 100_000,
       to: 131_200,
-      cause: { text: 'patroni1 killed', by: 'drill patroni-leader-kill' },
+      cause: { code: 'container.killed', text: 'patroni1 killed', by: 'drill patroni-leader-kill' },
       affected: ['patroni1', 'patroni2'],
       open: [],
       outageSince: null,
@@ -76,19 +77,15 @@ describe('a killed leader', () => {
   });
 
   test('is formatted as a full sentence and in a brief form', () => {
-    expect(formatIncident(incident)).toBe(
-      'patroni1 killed by drill patroni-leader-kill → 20.8 s without a writable primary → redundant after 31.2 s',
-    );
-    expect(formatIncidentBrief(incident)).toBe('patroni1 killed · 20.8 s out · ok after 31.2 s');
+    expect([formatIncident(incident), formatIncidentBrief(incident)]).toMatchSnapshot();
   });
 
   test('states what has not recovered while it is ongoing', () => {
     const during = incidentsOf(leaderKill.slice(0, 5))[0] as Incident;
     expect(during).toMatchObject({ to: null, outageSince: 100_000, open: ['patroni'] });
-    expect(formatIncident(during)).toMatch(/ → no writable primary since \d\d:\d\d:\d\d$/);
-    expect(formatIncident(incidentsOf(leaderKill.slice(0, 8))[0] as Incident)).toMatch(
-      / → 20.8 s without a writable primary → patroni not redundant yet$/,
-    );
+    const writable = incidentsOf(leaderKill.slice(0, 8))[0] as Incident;
+    const texts = [during, writable].flatMap((one) => [formatIncident(one), formatIncidentBrief(one)]);
+    expect(texts.map((text) => text.replace(/\d\d:\d\d:\d\d/, 'HH:MM:SS'))).toMatchSnapshot();
   });
 });
 
@@ -189,19 +186,20 @@ describe('simultaneous incidents', () => {
   test('an incident caused by a failed dependency names that dependency', () => {
     expect(incidentsOf(logOf(...etcdFailureEvents))[1]).toMatchObject({
       system: 'patroni',
-      cause: { text: 'etcd has no leader: etcd2 killed', by: 'drill etcd-quorum-loss', system: 'etcd' },
+      cause: { text: expect.stringContaining('etcd2 killed'), by: 'drill etcd-quorum-loss', system: 'etcd' },
     });
   });
 
   test('a cause in the system itself that arrives a moment later replaces the dependency', () => {
     expect(incidentsOf(logOf(...etcdFailureEvents, killed('patroni1', 'patroni', 11.2)))[1]?.cause).toEqual({
+      code: 'container.killed',
       text: 'patroni1 killed',
       by: null,
     });
   });
 
   test.each([
-    ['it is dragged along', etcdFailureEvents.slice(0, 3), {}],
+    ['a dependency failed first', etcdFailureEvents.slice(0, 3), {}],
     ['writes were acknowledged after its cause', [killed('patroni3', 'patroni', 10)], { source: 'paws-top' }],
   ] as const)('an outage is not backdated to the first symptom when %s', (_, before, sourceOverride) => {
     const log = logOf(
@@ -273,9 +271,8 @@ describe('a planned action', () => {
       fact('patroni', 'patroni.writable', 'yes', 12.5),
       verdict('patroni', 'ok', 13),
     );
-    expect(incidentsOf(log).map(formatIncident)).toEqual([
-      'planned: switch over patroni2 → 2.5 s without a writable primary → redundant after 3 s',
-    ]);
+    expect(incidentsOf(log).map(formatIncident)).toMatchSnapshot();
+    expect(incidentsOf(log)).toMatchObject([{ from: 10_000, to: 13_000, outageMs: 2_500 }]);
   });
 
   test('is used as the cause even if it concerns no particular system', () => {
@@ -288,24 +285,24 @@ describe('a planned action', () => {
       },
       verdict('redis', 'degraded', 15),
     );
-    expect(incidentsOf(log)[0]?.cause?.text).toBe('planned: change of profile to minimal');
+    expect(incidentsOf(log)[0]?.cause?.by).toBe('action change of profile to minimal');
   });
 
   test.each([
-    ['on a member', { subject: 'patroni2', system: 'patroni' }, 'back up patroni2', 'back up patroni2: 3 MB'],
-    ['about no system', { system: null }, 'change of profile to full', 'change of profile to full is over'],
-  ] as const)('%s that has already finished is not the cause of a later failure', (_, about, first, last) => {
+    ['on a member', { subject: 'patroni2', system: 'patroni' }, 'back up patroni2'],
+    ['about no system', { system: null }, 'change of profile to full'],
+  ] as const)('%s that has already finished is not the cause of a later failure', (_, about, first) => {
     const log = logOf(
       { ...plannedEvent, ...about, text: first, by: `action ${first}` },
-      { ...about, at: 11, source: 'paws-top', text: last },
+      { ...about, at: 11, source: 'paws-top', text: 'done', ends: first },
       killed('patroni2', 'patroni', 35),
       fact('patroni', 'patroni.writable', 'no', 35),
       verdict('patroni', 'down', 35),
       fact('patroni', 'patroni.writable', 'yes', 55.6),
       verdict('patroni', 'ok', 66),
     );
-    expect(incidentsOf(log).map(formatIncident)).toEqual([
-      'patroni2 killed → 20.6 s without a writable primary → redundant after 31 s',
+    expect(incidentsOf(log)).toMatchObject([
+      { from: 35_000, to: 66_000, outageMs: 20_600, cause: { code: 'container.killed', by: null } },
     ]);
   });
 });
@@ -315,24 +312,24 @@ test('a system that stays writable has no downtime', () => {
     logOf(killed('etcd3', 'etcd', 10), verdict('etcd', 'degraded', 10), verdict('etcd', 'ok', 25)),
   );
   expect(incident).toMatchObject({ outageMs: 0, phases: { writableMs: 0, redundantMs: 15_000 } });
-  expect(formatIncident(incident as Incident)).toBe('etcd3 killed → redundant after 15 s');
+  expect(formatIncident(incident as Incident)).toMatchSnapshot();
 });
 
 test('the first symptom is shown when no cause is known', () => {
-  const silent = { at: 10, source: 'redis', subject: 'redis2', level: 'bad', text: 'redis2 does not answer' } as const;
+  const silent = { at: 10, source: 'redis', subject: 'redis2', level: 'bad', text: 'redis2 did not answer' } as const;
   const [incident] = incidentsOf(logOf(silent, verdict('redis', 'degraded', 10), verdict('redis', 'ok', 12)));
   expect(incident?.cause).toBeNull();
-  expect(formatIncident(incident as Incident)).toBe('redis2 does not answer → redundant after 2 s');
+  expect(formatIncident(incident as Incident)).toMatchSnapshot();
 });
 
 test('while the engine is unreachable, its incident is the only one', () => {
   const log = logOf(
-    { ...verdict('engine', 'unknown', 10, 'engine lost: refused'), source: 'docker', level: 'bad' },
+    { ...verdict('engine', 'unknown', 10, 'lost connection: refused'), source: 'docker', level: 'bad' },
     verdict('redis', 'unknown', 12),
-    verdict('engine', 'ok', 20, 'engine answers again'),
+    verdict('engine', 'ok', 20, 'reconnected'),
   );
   expect(incidentsOf(log).map(({ system, cause, to }) => [system, cause?.text, to])).toEqual([
-    ['engine', 'engine lost', 20_000],
+    ['engine', 'lost connection', 20_000],
   ]);
 });
 
@@ -385,7 +382,7 @@ describe('for any event log', () => {
       const level = kind === 'ok' || kind === 'back' ? 'good' : 'bad';
       const writeTopic =
         { patroni: 'patroni.writable', redis: 'redis.master', etcd: 'etcd.leader' }[part as string] ?? 'x';
-      const back = part === 'patroni' ? 'yes' : 'somebody';
+      const back = part === 'patroni' ? 'yes' : 'member1';
       if (kind === 'kill') return eventOf({ ...common, level, mark: 'cause' });
       if (kind === 'detected' || kind === 'elected') return eventOf({ ...common, level, mark: kind });
       if (kind === 'lost')

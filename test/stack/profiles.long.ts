@@ -57,7 +57,7 @@ test('after a kill during any step, rerunning the command completes the change a
     const nodes = openRedisNodes(access);
     try {
       const [first] = nodes.redis;
-      if (first === undefined) throw new Error('there is no redis1');
+      if (first === undefined) throw new Error('redis1 was not found');
       const preferred = async () => (await priorityOf(first)) === 1;
       const leads = (name: string) => dependencies.seen()?.report.patroni?.leader === name;
       // This step is skipped if patroni1 is already the sync standby.
@@ -96,7 +96,7 @@ test('up switches over before it recreates a leader that differs from the compos
     const changed = await runCli(['up', 'full', ...projectArgs], { env, timeoutMs: 90_000 });
     const back = await runCli(['up', 'full', ...projectArgs], { timeoutMs: 90_000 });
     expect(changed.stderr).toMatch(
-      new RegExp(`^start: .*${leader}.* made anew: .*\\n(.*\\n)*start: patroni\\d leads instead of ${leader}$`, 'm'),
+      new RegExp(`^start: recreating .*${leader}.*\\n(.*\\n)*start: patroni\\d has replaced ${leader} `, 'm'),
     );
     expect([changed.code, back.code]).toEqual([0, 0]);
   });

@@ -26,13 +26,13 @@ test('record exits within a second of Ctrl+C and reports what it wrote, even wit
   child.stderr.on('data', (chunk: Buffer) => {
     stderrText += chunk.toString();
   });
-  await eventually(() => /: ok\n/.test(stderrText) || null, 10_000);
+  await eventually(() => / ok\n/.test(stderrText) || null, 10_000);
   const begun = performance.now();
   child.kill('SIGINT');
   expect(await ended).toEqual([0, null]);
   expectWithinMs(performance.now() - begun, 1_000);
-  expect(stderrText).toMatch(/^recording into .*; Ctrl\+C ends it\n/);
-  expect(stderrText).toMatch(/\nrecorded \d+\.\d s into .*: [\d.]+k?B?\n$/);
+  expect(stderrText).toMatch(/^recording .*Ctrl\+C.*\n/);
+  expect(stderrText).toMatch(/\nrecorded \d+\.\d s .*\([\d.]+k?B?\)\n$/);
   const { code, stdout, stderr } = await runCli(['status', '--from', file, '--json']);
   expect([code, stderr, (JSON.parse(stdout) as Report).stack]).toEqual([0, '', project]);
   expect((await runCli(['record', file, ...projectArgs])).code).toBe(64);

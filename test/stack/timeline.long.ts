@@ -6,7 +6,14 @@ import type { Monitor } from '../../source/monitor/types.ts';
 import { discover } from '../../source/systems/find/discovery.ts';
 import { changePatroni, patroniConnectionTo } from '../../source/systems/patroni/actions/rest.ts';
 import { openRedisSession } from '../../source/systems/redis/ask/session.ts';
-import { keyChanges, leadersOf, revisionAt, sentinelLines, switchesOf } from '../bench/timeline-truth.ts';
+import {
+  isLeaderKeyDeleted,
+  keyChanges,
+  leadersOf,
+  revisionAt,
+  sentinelLines,
+  switchesOf,
+} from '../bench/timeline-truth.ts';
 import {
   containerOf,
   docker,
@@ -41,7 +48,8 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   const etcdEndpoint = access.find(({ member }) => member.name === etcd?.leader)?.endpoint;
   const url = `http://${etcdEndpoint?.host}:${etcdEndpoint?.port}`;
   const [since, from] = [Date.now(), await revisionAt(url)];
-  const text = (pattern: RegExp) => events().find((event) => event.at >= since && pattern.test(event.text)) ?? null;
+  const waitForEvent = (isWanted: (event: StackEvent) => boolean) =>
+    eventually(() => events().find((event) => event.at >= since && isWanted(event)) ?? null, 15_000);
 
   const sentinels = access.filter(({ member }) => member.name === 'sentinel1' || member.name === 'sentinel2');
   const sessions = sentinels.map((one) => openRedisSession(one, 2_000));
@@ -59,24 +67,26 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
   const switchover = { method: 'POST', path: '/switchover', body: { leader, candidate } } as const;
   await changePatroni(patroniConnectionTo(access, leader), switchover, 15_000);
   await sessions[0]?.ask(['sentinel', 'failover', masterName]);
-  await eventually(() => text(/is master \(was/), 15_000);
-  await eventually(() => text(new RegExp(`^${candidate} (holds the leader key|leads)`)), 15_000);
+  await waitForEvent(({ code }) => code === 'redis.leader-changed');
+  await waitForEvent(({ code, subject }) => code === 'patroni.leader-changed' && subject === candidate);
   for (const undo of undos) await undo();
-  const missedNothing = (name: string) => new RegExp(`^${name}.* again; nothing was missed$`);
-  await eventually(() => text(missedNothing(follower)), 15_000);
-  await eventually(() => text(missedNothing('sentinel3')), 15_000);
+  // These events are warnings if something was missed.
+  const isRestoredWithoutGap =
+    (name: string) =>
+    ({ code, subject, level }: StackEvent) =>
+      ['patroni.watch-restored', 'sentinel.reconnected'].includes(code) && subject === name && level === 'info';
+  await waitForEvent(isRestoredWithoutGap(follower));
+  await waitForEvent(isRestoredWithoutGap('sentinel3'));
   await waitUntilHealthy();
   await monitor.refresh();
 
   const logged = events().filter(({ seenAt }) => seenAt >= since);
-  const leaders = logged.flatMap(({ fact, text: words }) => {
-    if (words.startsWith('leader key gone')) return ['gone'];
+  const leaders = logged.flatMap(({ code, fact }) => {
+    if (isLeaderKeyDeleted({ code, fact })) return ['gone'];
     return fact?.topic === 'patroni.leader' && fact.value !== null ? [fact.value] : [];
   });
   const changes = await keyChanges(url, from, await revisionAt(url));
-  const lines = logged.map(
-    ({ at, seenAt, source, text: words }) => `${at - since} ${seenAt - since} ${source}: ${words}`,
-  );
+  const lines = logged.map(({ at, seenAt, source, text }) => `${at - since} ${seenAt - since} ${source}: ${text}`);
   expect(leaders, lines.join('\n')).toEqual(leadersOf(changes, leader));
   expect(leaders).toContain(candidate);
 
@@ -89,11 +99,11 @@ test('when a watched etcd member and Sentinel die during leader changes, each ch
     name,
     id: (await containerOf(name)).id,
   }));
-  const said = await sentinelLines(docker, await Promise.all(logs), since, (ip) => names.get(ip) ?? ip);
+  const sentinelLog = await sentinelLines(docker, await Promise.all(logs), since, (ip) => names.get(ip) ?? ip);
   const switched = logged.flatMap(({ fact }) => (fact?.topic === 'redis.master' ? [fact.value] : []));
-  expect(switched).toEqual(switchesOf(said));
+  expect(switched).toEqual(switchesOf(sentinelLog));
   expect(switched).toHaveLength(1);
   for (const name of [follower, 'sentinel3']) {
-    expect(logged.filter(({ text: words }) => missedNothing(name).test(words))).toHaveLength(1);
+    expect(logged.filter(isRestoredWithoutGap(name))).toHaveLength(1);
   }
 }, 120_000);

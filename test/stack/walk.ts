@@ -150,7 +150,7 @@ export const runProfileSequence = (profiles: readonly string[]): Promise<void> =
 
         const outage = writer.gapsSince(begunAt);
         process.stdout.write(
-          `${describeChange(change)}; longest outage Postgres ${outage.postgres} ms, Redis ${outage.redis} ms\n`,
+          `${describeChange(change)}; longest downtime: PostgreSQL ${outage.postgres} ms, Redis ${outage.redis} ms\n`,
         );
         const memory = report.containers.reduce((sum, { memoryBytes }) => sum + (memoryBytes ?? 0), 0);
         process.stdout.write(`memory of ${profile}: ${(memory / 2 ** 20).toFixed(0)} MB\n`);

@@ -83,8 +83,9 @@ function legacyCodeOf({ source, fact, text }: StackEvent): EventCode {
   if (source === 'docker') {
     const [, kind, state] = /^(engine|host) (?:\S+ )?(lost|answers again)/.exec(text) ?? [];
     if (kind !== undefined) return `${kind}.${state === 'lost' ? 'disconnected' : 'reconnected'}`;
-    if (/^\S+ (taken off its network|ran out of memory)$/.test(text))
-      return text.endsWith('memory') ? 'container.out-of-memory' : 'container.network-disconnected';
+    if (text.endsWith(' taken off its network')) return 'container.network-disconnected';
+    if (text.endsWith(' ran out of memory')) return 'container.out-of-memory';
+    if (value === 'missing') return 'container.missing';
     const change = /^\S+ (appeared|healthy|unhealthy|killed|failed|paused|started|stopped|re[a-z]+(ed|ing))( \(|$)/;
     return `container.${change.exec(text)?.[1] ?? 'recorded'}`;
   }

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { StackError } from '../../../source/base/errors.ts';
-import type { StackEvent } from '../../../source/base/events.ts';
 import { createHistory } from '../../../source/monitor/history.ts';
 import {
   createPlayer,
@@ -9,6 +8,7 @@ import {
   type PlayerOptions,
 } from '../../../source/monitor/recording/player.ts';
 import type { SnapshotHistory } from '../../../source/monitor/types.ts';
+import { eventOf } from '../../helpers/events.ts';
 import { healthySnapshot, now as start } from '../../helpers/snapshots.ts';
 
 const second = 1_000;
@@ -28,9 +28,7 @@ function past(seconds: number, without: readonly [number, number] = [0, 0]): Sna
   };
 }
 
-function event(id: number, at: number, seenAt = at): StackEvent {
-  return { id, at, seenAt, source: 'docker', by: null, subject: null, level: 'info', text: `event ${id}`, fact: null };
-}
+const event = (id: number, at: number, seenAt = at) => eventOf({ id, at, seenAt, text: `event ${id}` });
 
 /** Starts a player with a manually advanced clock. */
 function played(options: Partial<PlayerOptions> = {}) {
@@ -233,7 +231,7 @@ test('an unreadable snapshot pauses playback on the previous one with an error, 
   const broken: SnapshotHistory = {
     ...whole,
     snapshotAt(at) {
-      if (at >= start + 5_000 && at < start + 6_000) throw new StackError('garbage', 'that cannot be read');
+      if (at >= start + 5_000 && at < start + 6_000) throw new StackError('garbage', 'corrupt snapshot');
       return whole.snapshotAt(at);
     },
   };
@@ -242,7 +240,7 @@ test('an unreadable snapshot pauses playback on the previous one with an error, 
   pass(20_000);
   expect([shown(), at(), player.position().moves]).toEqual([4_000, 4_000, false]);
   const firstError = player.play?.trouble;
-  expect(firstError).toEqual({ text: 'that cannot be read' });
+  expect(firstError).toEqual({ text: 'corrupt snapshot' });
   player.step('second', 1);
   expect(shown()).toBe(4_000);
   expect(player.play?.trouble).toEqual(firstError);

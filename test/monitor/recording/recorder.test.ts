@@ -37,16 +37,16 @@ test('written data is synced to disk within a second, and no sync runs without n
   const fail = (error: StackError) => expect.unreachable(error.message);
   const synced: string[] = [];
   const file = createRecorderFile(path, fail, async () => void synced.push(readFileSync(path, 'utf8')));
-  file.append(Buffer.from('begun'));
-  await expect.poll(() => synced, { timeout: 4_000 }).toEqual(['begun']);
+  file.append(Buffer.from('first'));
+  await expect.poll(() => synced, { timeout: 4_000 }).toEqual(['first']);
   await file.close();
-  expect(synced).toEqual(['begun']);
+  expect(synced).toEqual(['first']);
 });
 
 test('a write backlog overflow during close is reported, and the file is closed only once', async () => {
   const closings: Promise<void>[] = [];
   const file = createRecorderFile(tempRecordingPath(), () => void closings.push(file.close()));
-  file.append(Buffer.from('begun'));
+  file.append(Buffer.from('first'));
   closings.push(file.close());
   file.append(Buffer.alloc(17 * 2 ** 20));
   expect(closings).toHaveLength(2);
@@ -63,8 +63,8 @@ test.each([
   publish(healthySnapshotAfter(0));
   displaceFile(path);
   await expect
-    .poll(() => errors.map(({ message }) => message), { timeout: 4_000 })
-    .toEqual([`${path} is not recorded any more: the file was moved or removed`]);
+    .poll(() => errors, { timeout: 4_000 })
+    .toMatchObject([{ code: 'precondition.recording-stopped', message: expect.stringContaining(path) }]);
   const { bytes } = recorder;
   publish(healthySnapshotAfter(1_000));
   expect(recorder.bytes).toBe(bytes);

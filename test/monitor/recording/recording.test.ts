@@ -1,12 +1,16 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { StackEvent } from '../../../source/base/events.ts';
 import { openRecording } from '../../../source/monitor/recording/recording.ts';
 import type { SnapshotHistory } from '../../../source/monitor/types.ts';
 import { report } from '../../../source/stack/assess.ts';
 import type { Snapshot } from '../../../source/stack/snapshot.ts';
 import { now } from '../../helpers/snapshots.ts';
 import { eventAt, healthySnapshotAfter, openTestRecording, recorderAt, tempRecordingPath } from '../recordings.ts';
+
+const withCode = (code: string) => expect.objectContaining({ code });
 
 /** Records three minutes, with a snapshot every second and an event every 30 seconds. */
 async function threeMinutes(): Promise<{ path: string; served: readonly Snapshot[] }> {
@@ -48,7 +52,7 @@ test('a recording is readable only by its owner, and an existing file is not ove
   const { path } = await threeMinutes();
   expect(statSync(path).mode & 0o777).toBe(0o600);
   const before = readFileSync(path);
-  expect(() => recorderAt(path)).toThrow(/is there already and is not written over; name another file/);
+  expect(() => recorderAt(path)).toThrow(withCode('usage.file-exists'));
   expect(readFileSync(path)).toEqual(before);
 });
 
@@ -101,7 +105,7 @@ test('after the clock is set back, timestamps are shifted forward by whole minut
   ]);
   const spark = historyAt(now + 70_000).series('cpu:paws-etcd1-1');
   expect([spark.length, spark.indexOf(null)]).toEqual([14, -1]);
-  expect(notes).toEqual([expect.stringMatching(/^The clock was put back .* shows 1h later\.$/)]);
+  expect(notes).toEqual([expect.stringMatching(/clock.* 1h /)]);
 });
 
 test('drill reports are stored unchanged in the recording', async () => {
@@ -162,12 +166,12 @@ test('a file truncated at any byte replays its complete snapshots and reports th
     try {
       received = openWith(bytes.subarray(0, length), path);
     } catch (error) {
-      expect(String(error)).toMatch(/shows nothing: it was ended before anything was seen/);
+      expect(error).toEqual(withCode('precondition.empty-recording'));
       continue;
     }
     expect(JSON.stringify(received.shows)).toBe(JSON.stringify(served.slice(0, received.shows.length)));
     expect(received.notes.length).toBeLessThanOrEqual(1);
-    for (const note of received.notes) expect(note).toMatch(/^Its last \d+ bytes? are left out/);
+    for (const note of received.notes) expect(note).toMatch(/\d+ bytes? at the end/);
     counts.add(received.shows.length);
   }
   expect([...counts]).toEqual([1, 2, 3, 4, 5]);
@@ -190,29 +194,47 @@ test('a corrupt byte loses only the frames up to the next keyframe and is report
 });
 
 test.each([
-  ['an empty file', '', /is empty: nothing was recorded into it$/],
-  ['a foreign file', 'PNG and so on\n', /is no recording of paws-top; name a file that `paws-top record` wrote$/],
-  ['the beginning of our first line', 'paws-top rec', /is no recording of paws-top/],
-  [
-    'a later version',
-    'paws-top recording 2\n\0\0\0',
-    /by a later paws-top \(format 2, this one reads 1\); update paws-top/,
-  ],
-  ['no snapshot', 'paws-top recording 1\n', /shows nothing: it was ended before anything was seen$/],
-])('opening %s fails with a clear message', (_, content, message) => {
+  ['an empty file', '', 'precondition.empty-recording'],
+  ['a file of another type', 'PNG data\n', 'precondition.not-a-recording'],
+  ['a truncated header', 'paws-top rec', 'precondition.not-a-recording'],
+  ['a newer format', 'paws-top recording 2\n\0\0\0', 'precondition.unsupported-recording'],
+  ['a recording without snapshots', 'paws-top recording 1\n', 'precondition.empty-recording'],
+])('opening %s fails with an error that names the file', (_, content, code) => {
   const path = tempRecordingPath('odd');
   writeFileSync(path, content);
-  expect(() => openRecording(path)).toThrow(
-    expect.objectContaining({ kind: 'precondition', message: expect.stringMatching(message) }),
-  );
+  expect(() => openRecording(path)).toThrow(expect.objectContaining({ code, message: expect.stringContaining(path) }));
 });
 
-test('a missing file, a directory and a named pipe each fail with a clear message', () => {
+test('a missing file, a directory and a named pipe each fail with a usage error', () => {
   const path = tempRecordingPath('nothing');
-  expect(() => openRecording(path)).toThrow(/there is no such file; name a file that `paws-top record` wrote$/);
+  expect(() => openRecording(path)).toThrow(withCode('usage.file-not-found'));
   execFileSync('mkfifo', [`${path}.pipe`]);
-  expect(() => openRecording(`${path}.pipe`)).toThrow(/is no file; name one/);
+  expect(() => openRecording(`${path}.pipe`)).toThrow(withCode('usage.not-a-file'));
   mkdirSync(path);
-  expect(() => openRecording(path)).toThrow(/is no file; name one/);
-  expect(() => recorderAt(`${path}/no/folder`)).toThrow(/can't be written: there is no such folder$/);
+  expect(() => openRecording(path)).toThrow(withCode('usage.not-a-file'));
+  expect(() => recorderAt(`${path}/no/folder`)).toThrow(withCode('usage.file-not-writable'));
+});
+
+test('the demo, which was recorded before events had codes, gets codes and keeps its incident', () => {
+  const { events, incidents } = openTestRecording(join(import.meta.dirname, '../../demo/demo.paws'));
+  expect(events.slice(0, 4).map(({ code }) => code)).toEqual([
+    'monitor.started',
+    'monitor.recorded',
+    'container.killed',
+    'patroni.leader-lost',
+  ]);
+  expect(incidents).toMatchObject([{ cause: { code: 'container.killed', by: 'drill patroni-leader-kill' } }]);
+});
+
+test('in a recording without codes, the event that ends an action is recognised by its text', async () => {
+  const path = tempRecordingPath();
+  const { recorder, publish } = recorderAt(path);
+  const legacyEvent = (text: string, more: Partial<StackEvent> = {}): StackEvent => {
+    const { code: _, ...event } = { ...eventAt(0, text), source: 'paws-top', ...more };
+    return event as StackEvent;
+  };
+  const started = legacyEvent('restart redis2', { mark: 'cause', by: 'action restart redis2' });
+  publish(healthySnapshotAfter(0), started, legacyEvent('docker restart'), legacyEvent('restart redis2: done'));
+  await recorder.stop();
+  expect(openTestRecording(path).events.map(({ ends }) => ends)).toEqual([undefined, undefined, 'restart redis2']);
 });

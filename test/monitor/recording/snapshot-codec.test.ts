@@ -151,6 +151,6 @@ test('invalid frames are rejected', () => {
   expect(() => createSnapshotDecoder().decode({ key: false, bytes: Buffer.from([0, 0]) })).toThrow();
   const decoder = createSnapshotDecoder();
   decoder.decode(createSnapshotEncoder().encode(healthySnapshot()));
-  expect(() => decoder.decode({ key: false, bytes: Buffer.from([0, 1, 15, 0]) })).toThrow(/no kind/);
+  expect(() => decoder.decode({ key: false, bytes: Buffer.from([0, 1, 15, 0]) })).toThrow(/kind 15/);
   expect(() => decoder.decode({ key: false, bytes: Buffer.from([0, 1, 11, 200, 1]) })).toThrow();
 });
