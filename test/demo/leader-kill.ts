@@ -36,7 +36,7 @@ export async function leaderKill(stage: Stage): Promise<void> {
   cue(`say No member accepts writes until the lease of ${target} expires`);
   await watch(3);
   cue('speed 5');
-  await waitFor(/ 1[0-9] s +cpu|drill \S+ 1[0-9] s/, 30_000);
+  await waitFor(/drill (\S+ )?1[0-9] s/, 30_000);
   await press('!', new RegExp(`Drill ── ${drill}`));
   await waitFor(/etcd +patroni\d holds the leader key/, 60_000);
   cue('speed 2');
