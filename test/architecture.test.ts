@@ -21,6 +21,7 @@ const layers = [
   'alerts',
   'metrics',
   'keys',
+  'manual',
   'commands',
   'ui',
 ];

@@ -1,35 +1,44 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { drillCatalogue } from '../source/drills/catalogue.ts';
+import { drillFileSchema } from '../source/drills/file/schema.ts';
+import { projectSchema } from '../source/engine/files/project-schema.ts';
 import { keysMarkdown } from '../source/keys/markdown.ts';
 import { commandsMarkdown } from './commands/markdown.ts';
+import { checksMarkdown, drillsMarkdown, keysOfSchemaMarkdown } from './manual/tables.ts';
 
 const root = join(import.meta.dirname, '..');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
-const drillsMarkdown = (): string =>
-  ['| drill | does |', '| --- | --- |', ...drillCatalogue.map(({ id, does }) => `| \`${id}\` | ${does} |`)].join('\n');
-
 /** Checks the generated blocks between `<!-- NAME:start -->` and `<!-- NAME:end -->`. `npm run readme` updates them. */
-test.each([
-  ['source/keys/README.md', 'keys', keysMarkdown],
-  ['source/drills/README.md', 'drills', drillsMarkdown],
-  ['source/commands/README.md', 'commands', commandsMarkdown],
-])('%s has an up-to-date list of the %s', async (page, name, made) => {
-  const block = new RegExp(`(<!-- ${name}:start -->\n)[\\s\\S]*(<!-- ${name}:end -->)`);
-  const text = read(page);
-  expect(text).toMatch(block);
-  await expect(text.replace(block, (_, start, end) => `${start}\n${made().trim()}\n\n${end}`)).toMatchFileSnapshot(
-    join(root, page),
-  );
+test.each<[string, Record<string, () => string>]>([
+  ['key-bindings', { keys: keysMarkdown }],
+  ['drills', { drills: drillsMarkdown }],
+  ['commands', { commands: commandsMarkdown }],
+  ['checks', { checks: checksMarkdown }],
+  [
+    'configuration',
+    {
+      'project-keys': () => keysOfSchemaMarkdown(projectSchema),
+      'drill-keys': () => keysOfSchemaMarkdown(drillFileSchema),
+    },
+  ],
+])('the generated tables of the page %s are current', async (topic, generators) => {
+  const page = `source/manual/${topic}.md`;
+  let text = read(page);
+  for (const [name, generate] of Object.entries(generators)) {
+    const block = new RegExp(`(<!-- ${name}:start -->\n)[\\s\\S]*(<!-- ${name}:end -->)`);
+    expect(text).toMatch(block);
+    text = text.replace(block, (_, start, end) => `${start}\n${generate().trim()}\n\n${end}`);
+  }
+  await expect(text).toMatchFileSnapshot(join(root, page));
 });
 
 const pages = [
   'README.md',
   ...['compose', 'source', 'test'].flatMap((folder) =>
     readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
-      .filter((name) => /(^|\/)README\.md$/.test(name) && !name.startsWith('fixtures'))
+      .filter((name) => name.endsWith('.md') && !name.startsWith('fixtures'))
       .map((name) => `${folder}/${name}`),
   ),
 ];
@@ -63,4 +72,10 @@ test.each(pages)('%s has no broken links', (page) => {
 test('every page is linked from the root README', () => {
   const linked = linksOf('README.md').map(({ to }) => to);
   expect(pages.filter((page) => page !== 'README.md' && !linked.includes(page))).toEqual([]);
+});
+
+test("every page of the manual is linked from the manual's index", () => {
+  const index = 'source/manual/README.md';
+  const linked = [index, ...linksOf(index).map(({ to }) => to)];
+  expect(pages.filter((page) => page.startsWith('source/manual/') && !linked.includes(page))).toEqual([]);
 });

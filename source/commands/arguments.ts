@@ -7,7 +7,7 @@ import { completionScript } from './completion-scripts.ts';
 import { flagSpecOf, flagText, kebab } from './flag-line.ts';
 import { flagTable, receiverKinds, terminalNotificationKinds } from './flag-table.ts';
 import { conflictingFlags, type Flags, globalFlags, invalidValue, screenFlags } from './flags.ts';
-import { commandHelp, helpText } from './help.ts';
+import { commandHelp, helpOn, helpText } from './help.ts';
 import { checkLogFlags } from './logs/logs-flags.ts';
 
 export type Arguments = { readonly command: string | null; readonly words: readonly string[]; readonly flags: Flags };
@@ -36,7 +36,7 @@ export function parseArguments(argv: readonly string[], version: () => string): 
   checkCommand(command, words);
   checkFlags(command, joined);
   if (command === 'completion') return { text: completionScript(words[0]) };
-  if (command === 'help') return { text: helpOn(words[0]) };
+  if (command === 'help') return { text: words[0] === undefined ? helpText() : helpOn(words[0]) };
   if (!(flags.interval >= 100)) throw invalidValue('--interval must be at least 100 (milliseconds)');
   for (const { name, min, max } of integerFlags) {
     if (Number.isInteger(flags[name]) && flags[name] >= min && flags[name] <= max) continue;
@@ -78,12 +78,6 @@ const integerFlags = [
 
 /** The longest delay that setTimeout supports (31 bits, about 24 days); a longer one fires immediately. */
 const maxTimerMs = 2 ** 31 - 1;
-
-function helpOn(arg: string | undefined): string {
-  if (arg === undefined) return helpText();
-  checkCommand(arg, []);
-  return commandHelp(arg) ?? helpText();
-}
 
 function checkCommand(command: string | null, words: readonly string[]): void {
   if (command === null) return;

@@ -278,14 +278,14 @@ export const commands: Readonly<Record<string, CommandSpec>> = {
     ],
   },
   help: {
-    words: '[COMMAND]',
+    words: '[TOPIC]',
     most: 1,
-    fill: 'command',
+    fill: 'topic',
     flags: [],
-    does: "show a command's description, flags and exit codes",
-    more: ['Same as paws-top COMMAND --help.'],
+    does: 'show the help of a command, or a page of the manual',
+    more: ['TOPIC is a command, or a page that "paws-top help manual" lists.'],
     exits: { 0: 'done' },
-    examples: ['paws-top help drill'],
+    examples: ['paws-top help drill', 'paws-top help troubleshooting'],
   },
 };
 

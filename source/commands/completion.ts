@@ -1,4 +1,5 @@
 import { StackError } from '../base/errors.ts';
+import { listTopics } from '../manual/manual.ts';
 import { commandOf, commands } from './command-table.ts';
 import { flagLine, flagSpecOf, flagText, kebab } from './flag-line.ts';
 import { type CompletionSource, flagTable } from './flag-table.ts';
@@ -78,7 +79,9 @@ async function candidatesFor(
 ): Promise<readonly Candidate[] | string> {
   if (fill === undefined) return [];
   if (fill === 'file' || fill === 'directory') return fill;
-  if (fill === 'command') return Object.entries(commands).map(([name, { does }]) => [name, does]);
+  const commandCandidates = Object.entries(commands).map(([name, { does }]): Candidate => [name, does]);
+  if (fill === 'command') return commandCandidates;
+  if (fill === 'topic') return [...commandCandidates, ...listTopics().map((name): Candidate => [name, ''])];
   const names = typeof fill === 'string' ? await lookup(fill, typedFlags) : fill;
   return names.map((name) => [name, '']);
 }

@@ -14,6 +14,7 @@ export type CompletionSource =
   | 'profile'
   | 'project'
   | 'command'
+  | 'topic'
   | readonly string[];
 
 export type FlagSpec = {

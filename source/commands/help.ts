@@ -1,3 +1,5 @@
+import { StackError } from '../base/errors.ts';
+import { formatTopic, listTopics, wrapWords } from '../manual/manual.ts';
 import { type CommandSpec, commandOf, commands } from './command-table.ts';
 import { type FlagLine, flagLine, flagText } from './flag-line.ts';
 import { type Flags, globalFlags, screenFlags } from './flags.ts';
@@ -33,7 +35,7 @@ export function helpText(): string {
     '',
     ...all.flatMap(({ left, does, flags, name }) => [
       `  ${left.padEnd(width)}  ${does}`,
-      ...wrapped(typed(flags, name), 76 - width).map((line) => `  ${' '.repeat(width)}  ${line}`),
+      ...wrapWords(typed(flags, name), 76 - width).map((line) => `  ${' '.repeat(width)}  ${line}`),
     ]),
     '',
     ...table([...globalFlags, 'version' as const, 'help' as const].map((flag) => flagLine(flag, null))),
@@ -41,7 +43,7 @@ export function helpText(): string {
     `Exits: status ${exitsText(commands.status?.exits ?? {})}`,
     `       drill ${exitsText(commands.drill?.exits ?? {})}`,
     '       other commands 0 done, 1 failed, 69 no engine, 130 interrupted; 64 wrong usage',
-    'More: paws-top help COMMAND',
+    'More: paws-top help COMMAND, or paws-top help manual',
   ].join('\n');
 }
 
@@ -52,15 +54,24 @@ export function commandHelp(name: string | null): string | null {
   return [
     `${usageOf(name, command)}${command.flags.length > 0 ? ' [FLAG…]' : ''}`,
     '',
-    ...wrapped(aboutText(command).split(' '), columns),
+    ...wrapWords(aboutText(command).split(' '), columns),
     '',
     ...table(command.flags.map((flag) => flagLine(flag, name))),
     ...(command.flags.length > 0 ? [''] : []),
-    ...wrapped(`Global flags:${globalFlags.map((flag) => flagText(flag, null)).join(' ')}`.split(' '), columns),
-    ...wrapped(`Exits: ${exitsText(command.exits)}, 64 wrong usage`.split(' '), columns),
+    ...wrapWords(`Global flags:${globalFlags.map((flag) => flagText(flag, null)).join(' ')}`.split(' '), columns),
+    ...wrapWords(`Exits: ${exitsText(command.exits)}, 64 wrong usage`.split(' '), columns),
     '',
     ...command.examples.map((example) => `  ${example}`),
   ].join('\n');
+}
+
+/** Returns the help of a command, or a page of the manual. */
+export function helpOn(name: string): string {
+  const text =
+    commandHelp(name) ?? formatTopic(name, Math.max(40, Math.min(columns, process.stdout.columns || columns)));
+  if (text !== null) return text;
+  const choices = `commands: ${Object.keys(commands).join(', ')}; topics: ${listTopics().join(', ')}`;
+  throw new StackError('usage.unknown-topic', `unknown command or topic "${name}"; ${choices}`);
 }
 
 const columns = 100;
@@ -68,18 +79,8 @@ const columns = 100;
 function table(lines: readonly FlagLine[]): readonly string[] {
   const width = Math.max(0, ...lines.map(({ typed }) => typed.length));
   return lines.flatMap(({ typed, does }) =>
-    wrapped(does.split(' '), columns - width - 4).map(
+    wrapWords(does.split(' '), columns - width - 4).map(
       (line, index) => `  ${(index === 0 ? typed : '').padEnd(width)}  ${line}`,
     ),
   );
-}
-
-function wrapped(words: readonly string[], width: number): readonly string[] {
-  const lines: string[] = [];
-  for (const word of words) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + word.length >= width) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines;
 }

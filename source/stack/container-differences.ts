@@ -51,9 +51,8 @@ export function engineEventToDifference(
     // Docker reports a forced disconnect twice.
     const fact = { topic: `network.${keyOf(container)}`, value: `${value} ${name ?? ''}` };
     if (!isOwnNetwork(container, name)) {
-      const [verb, preposition] = value === 'on' ? ['attached', 'to'] : ['detached', 'from'];
-      const text = `${verb} ${preposition} network ${sanitizeLine(name ?? '')}`;
-      return [containerEvent(container, 'info', [`network-${verb}`, text], fact)];
+      const [code, verb] = value === 'on' ? ['network-attached', 'attached to'] : ['network-detached', 'detached from'];
+      return [containerEvent(container, 'info', [code, `${verb} network ${sanitizeLine(name ?? '')}`], fact)];
     }
     return value === 'on'
       ? [stateChangeEvent(container, 'good', ['network-connected', 'reconnected to its network'], fact)]

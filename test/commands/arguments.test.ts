@@ -85,8 +85,8 @@ test.each(Object.entries(commands).flatMap(([name, { examples }]) => examples.ma
 
 test.each([
   [['completion', 'tcsh'], 'invalid-value', /bash, zsh, fish/],
-  [['help', 'statsu'], 'unknown-command', /"statsu".* up,/],
-  [['help', 'up', 'now'], 'unexpected-argument', /"now".*help .*\[COMMAND/],
+  [['help', 'statsu'], 'unknown-topic', /"statsu".* up,/],
+  [['help', 'up', 'now'], 'unexpected-argument', /"now".*help .*\[TOPIC/],
   [['statsu'], 'unknown-command', /"statsu".* up, down, profile, status/],
   [['constructor'], 'unknown-command', /"constructor"/],
   [['--jsno'], 'unknown-flag', /--jsno.*--project/],

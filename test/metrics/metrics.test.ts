@@ -53,8 +53,8 @@ test('100 members and 500 drills produce fewer than 2,000 series', () => {
   expect(series.length).toBeLessThan(2_000);
 });
 
-test('the README documents every metric', () => {
-  const page = readFileSync(new URL('../../source/metrics/README.md', import.meta.url), 'utf8');
+test('the manual documents every metric', () => {
+  const page = readFileSync(new URL('../../source/manual/prometheus.md', import.meta.url), 'utf8');
   expect(familiesAfter().filter(({ name }) => !page.includes(`\`${name}`))).toEqual([]);
 });
 

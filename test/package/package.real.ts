@@ -42,10 +42,13 @@ test('the package contains the bundle and the stack, but no sources, tests or se
     'compose/Dockerfile',
     'compose/backend/dist/server.mjs',
     'LICENSE',
+    'source/manual/ci.md',
   ]) {
     expect(files).toContain(wanted);
   }
-  const strays = files.filter((path) => /(^|\/)(test|source|node_modules|\.ci)\/|\.tsx?$|\.map$|secret/.test(path));
+  const strays = files.filter((path) =>
+    /(^|\/)(test|source(?!\/manual\/)|node_modules|\.ci)\/|\.tsx?$|\.map$|secret/.test(path),
+  );
   expect(strays).toEqual([]);
 });
 
@@ -58,6 +61,8 @@ test('the package has no runtime dependencies', () => {
 test('the package works from another directory when installed into an empty prefix', async () => {
   const version = await runCli(['--version'], options);
   expect(version).toMatchObject({ code: 0, stderr: '' });
+  const page = await runCli(['help', 'ci'], options);
+  expect(page).toMatchObject({ code: 0, stdout: expect.stringContaining('runs-on:') });
   const status = await runCli(['status', '--json', '--wait', ...projectArgs], options);
   expect(status).toMatchObject({ code: 0, stderr: '' });
   expect(JSON.parse(status.stdout)).toMatchObject({ stack: 'paws', verdict: { level: 'ok' } });

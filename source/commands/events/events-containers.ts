@@ -122,7 +122,7 @@ function describeEngineEvent(event: EngineEvent, label: string, known: KnownCont
     project,
   };
   const live = engineEventToDifference(network === undefined ? container : { ...container, network }, event);
-  return live && { level: live.level, code: live.code ?? 'container.changed', text: live.text.slice(label.length + 1) };
+  return live && { level: live.level, code: live.code, text: live.text.slice(label.length + 1) };
 }
 const runningDefaults = {
   role: null,

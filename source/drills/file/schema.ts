@@ -61,8 +61,10 @@ const appLimits = z
   .transform(({ outage, failed }) => withoutUndefined({ outageMs: outage, failedPercent: failed }));
 const expect = z
   .strictObject({
-    ...Object.fromEntries(measuredSystems().map((system) => [system, systemLimits.optional()])),
-    app: appLimits.optional(),
+    ...Object.fromEntries(
+      measuredSystems().map((system) => [system, systemLimits.optional().describe('Limits for a system.')]),
+    ),
+    app: appLimits.optional().describe('Limits for the applications.'),
   })
   .transform((limits) => limits as LimitsBySystem)
   .optional()
@@ -84,7 +86,7 @@ const faultOptions = {
   kbit: between(8, 10_000_000).optional().describe('For rate: bandwidth limit in kbit/s.'),
 };
 const fault = z.strictObject({
-  fault: faultKind,
+  fault: faultKind.describe('The fault to inject.'),
   after: duration.optional().describe('Time from the start of the step to this fault.'),
   ...faultOptions,
 });

@@ -83,17 +83,20 @@ const role = z.enum([...Object.keys(systemSchemas), 'backend', 'none']);
 const service = mappingOr(
   z.strictObject({ system: role.exactOptional().describe('What runs in the service.'), ...settings }),
   role.transform((name) => ({ system: name })),
-);
+).describe('Settings of a service, or only the system that runs in it.');
 
-const request = z.strictObject({ url: z.string(), header: z.string().optional().describe('"Name: value"') });
-const receiver = mappingOr(request, z.string()).optional();
+const request = z.strictObject({
+  url: z.string().describe('URL to send alerts to.'),
+  header: z.string().optional().describe('HTTP header to send, as "Name: value".'),
+});
+const receiver = mappingOr(request, z.string()).optional().describe('URL of the receiver, or its settings.');
 const notifySchema = z
   .strictObject({
     webhook: receiver,
     ntfy: receiver,
     slack: receiver,
     teams: receiver,
-    command: z.string().optional(),
+    command: z.string().optional().describe('Shell command to run for each alert.'),
   } satisfies Record<ReceiverKind, unknown>)
   .describe('Receivers of alerts. Only those named with --notify are used.');
 

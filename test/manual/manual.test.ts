@@ -1,0 +1,69 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { parse } from 'yaml';
+import { parseArguments } from '../../source/commands/arguments.ts';
+import { commands } from '../../source/commands/command-table.ts';
+import { drillFileSchema } from '../../source/drills/file/schema.ts';
+import { projectSchema } from '../../source/engine/files/project-schema.ts';
+import { formatTopic, listTopics } from '../../source/manual/manual.ts';
+
+const folder = join(import.meta.dirname, '..', '..', 'source', 'manual');
+const pages = readdirSync(folder)
+  .filter((name) => name.endsWith('.md'))
+  .map((name) => ({ name, text: readFileSync(join(folder, name), 'utf8') }));
+const blocksOf = (language: string) =>
+  pages.flatMap(({ name, text }) =>
+    [...text.matchAll(new RegExp(`^\`\`\`${language}\\n([^]*?)^\`\`\``, 'gm'))].map(([, code = '']) => ({
+      name,
+      code,
+    })),
+  );
+const run = (...argv: string[]) => parseArguments(argv, () => '0');
+
+test('help prints every page, and no command hides a topic', () => {
+  expect(listTopics()).toHaveLength(pages.length);
+  expect(listTopics().filter((topic) => topic in commands)).toEqual([]);
+  for (const topic of listTopics()) expect(run('help', topic)).toEqual({ text: formatTopic(topic, 100) });
+});
+
+test.each(['nope', '../../README', 'README', 'ci.md', 'constructor'])('help refuses the topic %s', (topic) => {
+  expect(() => run('help', topic)).toThrow(expect.objectContaining({ code: 'usage.unknown-topic' }));
+});
+
+test.each([40, 80, 120])('formatting a page at %i columns loses no word and leaves no markup', (width) => {
+  for (const { name, text } of pages) {
+    const formatted = formatTopic(name === 'README.md' ? 'manual' : name.slice(0, -3), width) ?? '';
+    const printed = new Set(formatted.match(/\w+/g));
+    const words = text.replace(/\]\([^)]+\)|<!--.*-->|^```.*/gm, ' ').match(/\w+/g) ?? [];
+    expect(
+      words.filter((word) => !printed.has(word)),
+      name,
+    ).toEqual([]);
+    expect(formatted, name).not.toMatch(/\]\(|```|<!--|\*\*|\| --- /);
+  }
+});
+
+test('a page as it is printed in 80 columns', async () => {
+  await expect(`${formatTopic('troubleshooting', 80)}\n`).toMatchFileSnapshot('../golden/manual-page.txt');
+});
+
+test('every example of a project file or a drill file is valid', () => {
+  const examples = blocksOf('yaml').filter(({ code }) => !code.includes('runs-on:'));
+  expect(examples.length).toBeGreaterThan(5);
+  for (const { name, code } of examples) {
+    const value = parse(code);
+    expect(('steps' in value ? drillFileSchema : projectSchema).safeParse(value).error, name).toBeUndefined();
+  }
+});
+
+test('every example command line is accepted', () => {
+  const lines = [...blocksOf('sh'), ...blocksOf('yaml')].flatMap(({ code }) => [
+    ...code.matchAll(/^ *(?:run: )?paws-top ((?:'[^']*'|[^#|>'\n])+)/gm),
+  ]);
+  expect(lines.length).toBeGreaterThan(80);
+  for (const [, line = ''] of lines) {
+    const argv = (line.match(/'[^']*'|\S+/g) ?? []).map((arg) => arg.replaceAll("'", ''));
+    expect(() => run(...argv), line).not.toThrow();
+  }
+});

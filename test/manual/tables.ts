@@ -1,0 +1,67 @@
+/** Generates the manual's reference tables from the code that they describe. */
+import * as z from 'zod';
+import { checks } from '../../source/doctor/checks.ts';
+import { drillCatalogue } from '../../source/drills/catalogue.ts';
+import { systemNames } from '../../source/systems/by-system.ts';
+
+const table = (heading: readonly string[], rows: readonly (readonly string[])[]): string =>
+  [heading, heading.map(() => '---'), ...rows]
+    .map((row) => `| ${row.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`)
+    .join('\n');
+
+export const drillsMarkdown = (): string =>
+  table(
+    ['drill', 'description'],
+    drillCatalogue.map(({ id, does }) => [`\`${id}\``, does]),
+  );
+
+export const checksMarkdown = (): string =>
+  [...Map.groupBy(checks, ({ area }) => area)]
+    .map(([area, group]) => {
+      const rows = group.map(({ id, what, why }) => [`\`${id}\``, what, why]);
+      return `## ${area}\n\n${table(['check', 'expects', 'why it matters'], rows)}`;
+    })
+    .join('\n\n');
+
+type Schema = z.core.JSONSchema.BaseSchema;
+type KeyRow = { values: Set<string>; description: string };
+
+const alternativesOf = (schema: Schema): Schema[] =>
+  schema.anyOf?.flatMap((each) => alternativesOf(each as Schema)) ?? [schema];
+
+const typeNames: Record<string, string> = { object: 'mapping', array: 'list', string: 'text' };
+
+function valuesOf(schema: Schema): string[] {
+  if (schema.enum !== undefined) return schema.enum.map((value) => `\`${value}\``);
+  if (schema.pattern !== undefined) return [schema.pattern.includes('%') ? 'percentage' : 'duration'];
+  if (schema.maximum !== undefined) return [`${schema.minimum} to ${schema.maximum}`];
+  return [schema.type ?? 'any'].flat().flatMap((type) => (type === 'null' ? [] : (typeNames[type] ?? type)));
+}
+
+/** Lists every key of a schema. Keys that are named after a system share their rows, as `SYSTEM`. */
+export function keysOfSchemaMarkdown(root: z.ZodType): string {
+  const rows = new Map<string, KeyRow>();
+  const systems = new Set<string>();
+  const visit = (schema: Schema, path: readonly string[], isListItem = false): void => {
+    const alternatives = alternativesOf(schema);
+    if (path.length > 0 && !isListItem) {
+      const row = rows.get(path.join('.')) ?? { values: new Set<string>(), description: '' };
+      rows.set(path.join('.'), row);
+      row.description ||= schema.description ?? '';
+      for (const value of alternatives.flatMap(valuesOf)) row.values.add(value);
+    }
+    for (const { properties = {}, additionalProperties, items } of alternatives) {
+      for (const [key, child] of Object.entries(properties)) {
+        const isSystem = (systemNames as readonly string[]).includes(key);
+        if (isSystem) systems.add(`\`${key}\``);
+        visit(child as Schema, [...path, isSystem ? 'SYSTEM' : key]);
+      }
+      const named = typeof additionalProperties === 'object' ? (additionalProperties as Schema) : null;
+      if (named !== null && alternativesOf(named).some((each) => each.properties)) visit(named, [...path, 'NAME']);
+      if (items !== undefined) visit(items as Schema, path, true);
+    }
+  };
+  visit(z.toJSONSchema(root, { io: 'input', target: 'draft-7' }), []);
+  const lines = [...rows].map(([key, { values, description }]) => [`\`${key}\``, [...values].join(', '), description]);
+  return `\`SYSTEM\` is one of ${[...systems].join(', ')}.\n\n${table(['key', 'value', 'description'], lines)}`;
+}
